@@ -96,6 +96,8 @@ export const FEATURES = {
   inputStartTime: 6,
   /** A job gets the result of an equal one instead of running. */
   'spec.reuse': 6,
+  /** The log of a job says which inputs, caches and outputs its machine has transferred. */
+  'spec.logTransfers': 6,
   /** A job that has run out of memory can be retried with more. */
   memoryRetries: 6,
   /** A job gets only some files of its input tree. */

@@ -28,6 +28,7 @@ export const SPEC_IN_KEY: KeyRules<JobSpec> = {
   workdir: 'inside',
   stdin: 'inside',
   outputs: 'inside',
+  logTransfers: 'inside',
   resources: 'inside',
   limits: 'inside',
   // The constraints include the pools to which the submitter's token is limited.

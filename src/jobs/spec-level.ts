@@ -43,12 +43,16 @@ export function featuresOfSpec(spec: JobSpec): UsedFeatures {
   return used;
 }
 
-/** The features that members apply, so that the machine of a job need not know them. */
-const OF_MEMBERS: ReadonlySet<Feature | false> = new Set(['spec.outputsRetention', 'spec.inputs.only'] as const);
+/** The features that the machine of a job need not know, because members apply them or they only add to its log. */
+const OPTIONAL_FOR_MACHINES: ReadonlySet<Feature | false> = new Set([
+  'spec.outputsRetention',
+  'spec.inputs.only',
+  'spec.logTransfers',
+] as const);
 
 /** Returns the level that a worker or a runner process must support to run this job. */
 export function machineLevelFor(spec: JobSpec): number {
   const preparesEvent = spec.env?.[REPOSITORY_EVENT_VARIABLE] !== undefined;
-  const used = featuresOfSpec(spec).filter((feature) => !OF_MEMBERS.has(feature));
+  const used = featuresOfSpec(spec).filter((feature) => !OPTIONAL_FOR_MACHINES.has(feature));
   return levelNeededFor(preparesEvent ? [...used, 'repositories'] : used);
 }

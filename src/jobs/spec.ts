@@ -183,6 +183,12 @@ export const jobSpecSchema = z.strictObject({
   caches: cachesSchema
     .optional()
     .describe('Folders that are restored from earlier jobs of the same project, and stored for later ones.'),
+  logTransfers: z
+    .boolean()
+    .optional()
+    .describe(
+      "Adds lines to the job's standard output that say which caches were found, and what was stored, with sizes and times. A job without inputs and caches gets none.",
+    ),
   reuse: reuseSchema
     .optional()
     .describe(

@@ -199,6 +199,8 @@ class JobSpec(TypedDict, total=False):
     """Paths and patterns of the files to keep from the work folder, for example `reports/*.xml`."""
     caches: list[Cache]
     """Folders that are restored from earlier jobs of the same project, and stored for later ones."""
+    logTransfers: bool
+    """Adds lines to the job's standard output that say which caches were found, and what was stored, with sizes and times. A job without inputs and caches gets none."""
     reuse: Reuse
     """If an equal job of the project has succeeded, the job does not run, and gets the outputs and the log of that one. It runs in a sandbox unless it has an `image` or a `system`."""
     resources: Resources
@@ -316,6 +318,8 @@ class BatchJobSpec(_BatchJobSpec, total=False):
     """Paths and patterns of the files to keep from the work folder, for example `reports/*.xml`."""
     caches: list[Cache]
     """Folders that are restored from earlier jobs of the same project, and stored for later ones."""
+    logTransfers: bool
+    """Adds lines to the job's standard output that say which caches were found, and what was stored, with sizes and times. A job without inputs and caches gets none."""
     reuse: Reuse
     """If an equal job of the project has succeeded, the job does not run, and gets the outputs and the log of that one. It runs in a sandbox unless it has an `image` or a `system`."""
     resources: Resources
@@ -444,6 +448,8 @@ class SubmittedJobSpec(_SubmittedJobSpec, total=False):
     """Paths and patterns of the files to keep from the work folder, for example `reports/*.xml`."""
     caches: list[Cache]
     """Folders that are restored from earlier jobs of the same project, and stored for later ones."""
+    logTransfers: bool
+    """Adds lines to the job's standard output that say which caches were found, and what was stored, with sizes and times. A job without inputs and caches gets none."""
     reuse: Reuse
     """If an equal job of the project has succeeded, the job does not run, and gets the outputs and the log of that one. It runs in a sandbox unless it has an `image` or a `system`."""
     resources: Resources

@@ -22,6 +22,7 @@ import {
 import { checkProject, type PlannedRun, planRun } from '../pipelines/plan-run.ts';
 import { openProject, type OpenProjectOptions, type Project } from '../pipelines/project/open-project.ts';
 import { forecastRun } from '../pipelines/results/forecast.ts';
+import { dueJobs } from '../pipelines/run/advance.ts';
 import { readClusterLevel } from '../pipelines/run/cluster-level.ts';
 import { decideRetry, playableJobs, resetJobs } from '../pipelines/run/decisions.ts';
 import type { ActivePipeline } from '../pipelines/run/job-starter.ts';
@@ -122,6 +123,8 @@ export const pipeline: Action<typeof PIPELINE> = {
     // The retry resets failed manual jobs, such as a deployment, so that they wait to be played again. They are still
     // required to succeed, because the command would otherwise exit with 0.
     const blocking = resetJobs(run.state(), run.state(decisions)).filter(({ optional }) => !optional);
+    const due = dueJobs(run.state(decisions), run.record.played).map((located) => located.job);
+    await warnIfOutdated(context, run, due);
     return await continueRun(context, run, jobs ?? blocking.map(fullName), options, async () => {
       await atLevel3('pipeline retry', run.client.pipelines.retry(run.group.id, { jobs }));
       return 'cluster';

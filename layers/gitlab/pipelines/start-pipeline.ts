@@ -39,9 +39,10 @@ import { cancelSuperseded } from './run/supersede.ts';
 import { deleteSecrets, type ConcealedVariables, concealPrivate, storeSecrets } from './variables/private-variables.ts';
 
 /** What `startPipeline` needs besides the project: the plan, and how its jobs are to run. */
-export type StartPipelineRequest = Pick<RunRecord, 'plan' | 'played' | 'settings' | 'detached' | 'clusterUrl'> & {
-  /** The event of a connected repository that the calling job prepares. */
-  readonly event?: string;
+export type StartPipelineRequest = Pick<
+  RunRecord,
+  'plan' | 'played' | 'settings' | 'detached' | 'clusterUrl' | 'event'
+> & {
   /** The running job that will wait for the pipeline. */
   readonly job?: string | undefined;
 };
@@ -102,7 +103,7 @@ export function pipelineSubject({ variables }: RunRecord): Pick<PipelineRequest,
 async function upload(
   client: QuorateClient,
   source: Project,
-  { plan, played, settings, detached, clusterUrl = client.url }: StartPipelineRequest,
+  { plan, played, settings, detached, event, clusterUrl = client.url }: StartPipelineRequest,
   options: PipelineOptions,
 ): Promise<Uploaded> {
   await using cleanup = new AsyncDisposableStack();
@@ -124,6 +125,7 @@ async function upload(
     played,
     settings,
     detached,
+    event,
     localChanges,
     clusterUrl,
     variables: { ...source.request.variables, project: [...concealed.variables, ...source.variables.secrets] },

@@ -12,7 +12,7 @@ import { unprivilegedWarning, withPrivilegedDaemons } from './job/docker-service
 import { ATTRIBUTES_SUFFIX } from '../../../src/content/file-attributes.ts';
 import { projectFolderOf } from './job/project-folder.ts';
 import { withRunnerVariables } from './job/runner-variables.ts';
-import { listsModes } from './job/script/file-stages.ts';
+import { listsModes, logsTransfers } from './job/script/file-stages.ts';
 import { helperOf } from './job/script/helper-stages.ts';
 import { jobScript } from './job/script/job-script.ts';
 import { SHELL } from './job/script/shell.ts';
@@ -96,6 +96,7 @@ export function translateJob(job: CiJob, template: Omit<JobSpec, 'command'>, lev
       ...(template.outputs ?? []),
     ],
     caches: [...(template.caches ?? []), ...caches.map((cache) => cache.spec)],
+    ...(logsTransfers(job, level) && { logTransfers: true }),
     constraints: [...(template.constraints ?? []), ...containers.constraints],
     timeout: `${job.timeoutMs}ms`,
     ...(job.afterScript.length > 0 &&

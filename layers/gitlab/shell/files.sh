@@ -63,7 +63,7 @@ _relative() {
 # `_match COMMAND FOLDER PATTERN/` runs the command for each path that matches, also if it begins with a dot, and for
 # the contents of a folder before the folder. Wildcards do not follow links, and nothing is dropped through a link.
 _match() {
-  if [ -z "$3" ]; then _found=1; "$1" "$2"; return; fi
+  if [ -z "$3" ]; then _found=${_found:-$2} _matches=$((${_matches:-0} + 1)); "$1" "$2"; return; fi
   if [ ! -d "$2" ] || { [ "$1" = _drop ] && [ -L "$2" ]; }; then return 0; fi
   case ${3%%/*} in
     '**') _each "$2" _match_below "$@" && _match "$1" "$2" "${3#*/}" ;;
@@ -83,11 +83,15 @@ _match_name() {
 # `_keep_pattern PATTERN` copies the files and folders that match to the same paths below `$_to`. `_unquote` reads a
 # name that git has quoted, because a shell cannot read names that end with NUL. Starting cp takes most of the time, so
 # `_keep` collects entries of one folder in numbered variables, and `_flush` copies them. Up to `_moves` folders are
-# passed to `_reserve` instead.
+# passed to `_reserve` instead. If `_kept_as` is set, the log names the matches after that word.
 _keep_pattern() {
-  _found=
+  _found= _matches=0
   _braces _keep_matches "$1" && _flush || return
-  [ "$_found" ] || printf 'WARNING: %s: no matching files in the project\n' "$1"
+  case ${_kept_as:+named}:$_matches in
+    *:0) printf 'WARNING: %s: no matching files in the project\n' "$1" ;;
+    named:1) printf '%s: %s\n' "$_kept_as" "${_found#./}" ;;
+    named:*) printf '%s: %s and %s more\n' "$_kept_as" "${_found#./}" $((_matches - 1)) ;;
+  esac
 }
 _keep_matches() {
   _relative "$1" || return 0

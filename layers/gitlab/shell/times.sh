@@ -39,13 +39,23 @@ _date_files() {
   _for_tree "$1" 'exec touch -c -r "$0" "$@"' "$_reference" d
 }
 
-# `_date_artifacts FOLDER NANOSECONDS [SECONDS]` gives all artifacts of a job one time, at the latest in the second of
-# this job's start. They must be older than the checkout, and newer than the caches of earlier pipelines.
+# `_outwait_cache FOLDER SECONDS` delays the job's start until artifacts of that age are newer than the cache.
+_outwait_cache() {
+  _reference=$_files/.artifact-time
+  {
+    _time=$(date -r "$GITLAB_ENV" +%s) && touch -d "@$((_time - $2))" "$_reference" &&
+      [ "$(find "$1" -type f -newer "$_reference" | head -n 1)" ]
+  } 2>/dev/null || return 0
+  sleep $(($2 + 1)) && touch "$GITLAB_ENV"
+}
+
+# `_date_artifacts FOLDER NANOSECONDS SECONDS` gives all artifacts of a job one time (`ArtifactTime`), at the latest in
+# the second of this job's start. They must be older than the checkout, and newer than the caches of earlier pipelines.
 _date_artifacts() {
   [ -d "$1" ] && command -v touch >/dev/null || return 0
   _reference=$_files/.artifact-time
   {
-    _time=$(date -r "$GITLAB_ENV" +%s) && { [ "${3:-$_time}" -ge "$_time" ] || _time=$3; } &&
+    _time=$(date -r "$GITLAB_ENV" +%s) && _time=$(($3 <= 0 ? _time + $3 : $3 < _time ? $3 : _time)) &&
       { touch -d "@$_time.$2" "$_reference" || touch -d "@$_time" "$_reference"; }
   } 2>/dev/null || _reference=$GITLAB_ENV
   _for_tree "$1" 'exec touch -c -r "$0" "$@"' "$_reference"

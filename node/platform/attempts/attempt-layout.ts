@@ -45,6 +45,8 @@ export interface AttemptLayout {
   readonly outcome: string;
   /** The outcome file after it was committed. */
   readonly forgotten: string;
+  /** Exists until the node has added its own lines to the end of the log; see `transfer-log.ts`. */
+  readonly openLog: string;
   readonly meta: string;
   /** The folder for a container's own files; see `isolation/container/container.ts`. */
   readonly container: string;
@@ -88,6 +90,7 @@ export function attemptLayout(attempts: string, key: AttemptKey): AttemptLayout 
     times: `${root}/times`,
     outcome: `${root}/outcome`,
     forgotten: `${root}/forgotten`,
+    openLog: `${root}/open-log`,
     meta: `${root}/meta`,
     container: `${root}/container`,
     overlay: `${root}/overlay`,

@@ -110,6 +110,11 @@ export function startAttempt(
   }
   const { isolation, processes, output } = acquired;
   if (isolation.network !== undefined) relay?.useNetwork(isolation.network, layout.root);
+  if (assignment.logPreface !== undefined) {
+    const preface = output.join();
+    preface.write('stdout', Buffer.from(assignment.logPreface));
+    preface.end();
+  }
   const { start = (launch) => launch() } = isolation;
   const { graceMs, openOutputMs, signalOrder } = options;
   const process = startProcess(

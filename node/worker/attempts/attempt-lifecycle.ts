@@ -119,7 +119,9 @@ export class AttemptLifecycle {
     const room = this.#startQueue.ended(event);
 
     this.#storing.set(name, event.job);
-    const delivery = event.end.silent === true ? undefined : logs.deliver?.(event);
+    // A log that gets further lines is delivered with the report of the end.
+    const isLogOpen = assignments.job(event.job)?.spec.logTransfers === true;
+    const delivery = event.end.silent === true || isLogOpen ? undefined : logs.deliver?.(event);
     for (const prerequisite of this.#prerequisites(event)) await prerequisite;
     // A registration need not wait for the outputs, because `uncommittedEnds` keeps it from declaring the attempt lost.
     this.#unreported.delete(name);

@@ -42,7 +42,7 @@ export interface StarterOptions extends AssignmentSettings {
   readonly failed: (event: Extract<RunnerEvent, { kind: 'ended' }>) => void;
 }
 
-type PreparedParts = Pick<Assignment, 'inputs' | 'inputsHaveOwner' | 'images' | 'commandLine'>;
+type PreparedParts = Pick<Assignment, 'inputs' | 'inputsHaveOwner' | 'logPreface' | 'images' | 'commandLine'>;
 
 /** The result for an attempt that needs no preparation of this kind. */
 const NOTHING = { kind: 'unneeded' } as const;
@@ -114,6 +114,7 @@ export class Starter {
       const prepared: PreparedParts = {
         ...(inputs.kind === 'ready' && { inputs: inputs.folder }),
         ...(inputs.kind === 'ready' && inputs.hasOwner && { inputsHaveOwner: true }),
+        ...(inputs.kind === 'ready' && spec.logTransfers === true && { logPreface: inputs.transfers }),
         ...(pulled.kind === 'ready' && {
           images: { ...pulled.images, ...(helper.kind === 'ready' && { helper: helper.image }) },
         }),

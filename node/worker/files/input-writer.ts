@@ -17,6 +17,7 @@ import { inputParts, type JobWithOutputs } from './input-parts.ts';
 import type { InputWaits } from './input-waits.ts';
 import type { JobCaches } from './job-caches.ts';
 import type { KeptInputs, LoanPlan } from './kept-inputs.ts';
+import type { TransferLog } from './transfer-log.ts';
 
 export interface InputWriterDependencies {
   readonly trees: JobTreeStore;
@@ -33,6 +34,7 @@ interface InputsTarget {
   readonly folder: string;
   readonly sharing: Exclude<InputSharing, 'cache'>;
   readonly loan: LoanPlan | null;
+  readonly log: TransferLog;
   readonly signal: AbortSignal;
 }
 
@@ -68,6 +70,7 @@ export class InputWriter {
     const onWait = this.#waitReporter(job);
     const delayMs = inputDelays(job, { signal, onWait });
     const files = await retry(() => awaitBucket(create, { signal, onWait }), { delayMs, signal });
+    target.log.inputsWritten();
     // The fixed time of shared files could hide a change from a tool that has its cache.
     if (files === 'shared' && request.time === 'afterCaches') return 'leftOut';
     await this.#restoreCaches(job, request);
@@ -110,9 +113,9 @@ export class InputWriter {
   }
 
   /** @throws as `JobTreeStore.dateInputs` */
-  async #restoreCaches(job: LiveJob, { folder, time, signal }: InputsRequest): Promise<void> {
+  async #restoreCaches(job: LiveJob, { folder, time, log, signal }: InputsRequest): Promise<void> {
     const { caches, trees } = this.#dependencies;
-    const restored = await caches.restore(job, folder, signal);
+    const restored = await caches.restore(job, folder, signal, log);
     if (time !== 'afterCaches' || signal.aborted) return;
     const paths = restored.map(({ path }) => namesOfPath(path).join('/'));
     await trees.dateInputs(folder, paths);

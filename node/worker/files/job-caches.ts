@@ -2,6 +2,7 @@ import type { Stats } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import type { Logger } from 'pino';
 import { errorMessage, Rejection } from '../../../src/base/errors.ts';
+import type { ContentName } from '../../../src/content/content-name.ts';
 import { isInsideCache, type JobCache, outerCachesFirst } from '../../../src/jobs/caches.ts';
 import { expectInside } from '../../../src/jobs/files.ts';
 import { isolationOf } from '../../../src/jobs/isolation.ts';
@@ -17,6 +18,7 @@ import {
   type StoredCachesDependencies,
   type StoredCachesOptions,
 } from './caches/stored-caches.ts';
+import { TransferLog } from './transfer-log.ts';
 
 export interface JobCachesDependencies extends StoredCachesDependencies, Pick<CachePolicyDependencies, 'removeFolder'> {
   readonly folders: Pick<CacheFolders, 'take' | 'keep' | 'trim'>;
@@ -53,14 +55,22 @@ export class JobCaches {
    * not exist is not created, so that the job can see that.
    * @returns the caches that were added
    */
-  async restore(job: JobWithCaches, work: string, signal: AbortSignal): Promise<readonly JobCache[]> {
+  async restore(
+    job: JobWithCaches,
+    work: string,
+    signal: AbortSignal,
+    log = new TransferLog(),
+  ): Promise<readonly JobCache[]> {
     const added: JobCache[] = [];
     for (const cache of outerCachesFirst(job.spec.caches ?? [])) {
       if (cache.mode === 'write') continue;
       try {
-        await this.#restore({ job, cache, work }, added, signal);
+        const found = await this.#restore({ job, cache, work }, added, signal);
+        if (found === null) log.cache(cache, 'miss');
+        else log.cacheRestored(cache, found);
       } catch (err) {
         if (signal.aborted) break;
+        log.cache(cache, `not restored: ${errorMessage(err)}`);
         const about = { err, job: job.id, cache: cache.key };
         this.#dependencies.logger.warn(about, 'a job starts without a cache, which could not be restored');
       }
@@ -72,7 +82,12 @@ export class JobCaches {
    * Stores the caches that the spec selects for this outcome, and takes the folders that can serve later jobs.
    * @returns a warning for the user, or null
    */
-  async store(job: JobWithCaches, work: string, outcome: AttemptEnd['outcome']): Promise<string | null> {
+  async store(
+    job: JobWithCaches,
+    work: string,
+    outcome: AttemptEnd['outcome'],
+    log = new TransferLog(),
+  ): Promise<string | null> {
     const { logger } = this.#dependencies;
     if (job.spec.caches === undefined) return null;
     // The marker file exists only if the caches of this attempt are already stored, in which case nothing is left to
@@ -87,9 +102,14 @@ export class JobCaches {
       try {
         expectInside(cache.path);
         const isToStore = isStoredAfter(outcome, cache);
-        const keep = await this.#policyOf(cache).store({ job, cache, work, outcome, isToStore, isPrivate });
+        let storedBytes = null as number | null;
+        const onStored = (bytes: number): void => void (storedBytes = bytes);
+        const keep = await this.#policyOf(cache).store({ job, cache, work, outcome, isToStore, isPrivate, onStored });
         if (keep !== null) keeps.push(keep);
+        if (storedBytes !== null) log.cacheStored(cache, storedBytes);
+        else if (cache.mode !== 'read') log.cache(cache, whyNotStored(outcome, cache));
       } catch (err) {
+        log.cache(cache, `not stored: ${errorMessage(err)}`);
         logger.warn({ err, job: job.id, cache: cache.key }, 'a cache of a job could not be stored');
         problems.push(`the cache ${cache.key} was not stored: ${errorMessage(err)}`);
       }
@@ -112,14 +132,17 @@ export class JobCaches {
     void folders.trim(Date.now());
   }
 
-  /** @param added the caches that the work folder has so far, to which this one is added */
-  async #restore(used: CacheOfJob, added: JobCache[], signal: AbortSignal): Promise<void> {
+  /**
+   * Adds one cache to the work folder, and returns the stored cache that it came from, or null if there is none.
+   * @param added the caches that the work folder has so far, to which this one is added
+   */
+  async #restore(used: CacheOfJob, added: JobCache[], signal: AbortSignal): Promise<ContentName | null> {
     const { names, removeFolder } = this.#dependencies;
     const { job, cache, work } = used;
     expectInside(cache.path);
     if (cache.mode === 'resident') await this.#resident.untilReturned(used);
     const found = await names.find(job.plan.project, { name: cache.key, fallbacks: cache.fallback ?? [] });
-    if (found === null || signal.aborted) return;
+    if (found === null || signal.aborted) return null;
     if (found.content !== 'tree') throw new Rejection('invalidTree', `${found.name} is not a folder`);
     const staging = `${work}.cache`;
     try {
@@ -132,6 +155,7 @@ export class JobCaches {
       await removeFolder(staging);
     }
     names.recordUse(found);
+    return found;
   }
 
   #policyOf({ mode }: JobCache): CachePolicy {
@@ -171,4 +195,9 @@ function residentCachesLast(caches: readonly JobCache[]): readonly JobCache[] {
 function isStoredAfter(outcome: AttemptEnd['outcome'], { mode, on = 'succeeded' }: JobCache): boolean {
   if (mode === 'read') return false;
   return on === 'finished' ? outcome === 'succeeded' || outcome === 'failed' : outcome === on;
+}
+
+function whyNotStored(outcome: AttemptEnd['outcome'], cache: JobCache): string {
+  if (!isStoredAfter(outcome, cache)) return `not stored after the outcome "${outcome}"`;
+  return cache.mode === 'resident' ? 'not stored again' : 'unchanged';
 }

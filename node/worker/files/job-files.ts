@@ -23,6 +23,7 @@ import type { InputWaits } from './input-waits.ts';
 import { InputWriter } from './input-writer.ts';
 import type { JobCaches } from './job-caches.ts';
 import { KeptInputs, type LoanEnd, type LoanPlan } from './kept-inputs.ts';
+import { TransferLog } from './transfer-log.ts';
 import { detachCaches, overlayOf } from './earlier-overlays.ts';
 import { expectInside } from '../../../src/jobs/files.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
@@ -53,13 +54,15 @@ export interface JobFilesDependencies {
 }
 
 /**
- * The result of preparing inputs. `hasOwner`: the folder already belongs to the job's user. `stopped`: the attempt no
- * longer needs them.
+ * The result of preparing inputs. `hasOwner`: the folder already belongs to the job's user. `transfers`: the text of a
+ * `TransferLog`. `stopped`: the attempt no longer needs them.
  */
 export type PreparedInputs =
-  | { readonly kind: 'ready'; readonly folder: string; readonly hasOwner: boolean }
+  | { readonly kind: 'ready'; readonly folder: string; readonly hasOwner: boolean; readonly transfers: string }
   | { readonly kind: 'failed'; readonly end: AttemptEnd }
   | { readonly kind: 'stopped' };
+
+type EndedJob = JobStoringOutputs & Partial<Pick<LiveJob, 'cancel'>>;
 
 /**
  * How long an ended attempt waits while this machine cannot store its outputs: another job may fill the disk briefly.
@@ -116,11 +119,12 @@ export class JobFiles {
     const stopped = new AbortController();
     this.#working.set(name, stopped);
     try {
-      const caches = await this.#writer.write(job, { folder, sharing, loan, signal: stopped.signal });
+      const log = new TransferLog();
+      const caches = await this.#writer.write(job, { folder, sharing, loan, log, signal: stopped.signal });
       if (caches === 'leftOut') this.#withoutCaches.add(name);
       stopped.signal.throwIfAborted();
       const hasOwner = this.#kept.has(key) && loan?.owner !== null && job.spec.caches === undefined;
-      return { kind: 'ready', folder, hasOwner };
+      return { kind: 'ready', folder, hasOwner, transfers: log.text };
     } catch (error) {
       await this.release(key, 'abandoned');
       await this.discard(folder);
@@ -158,10 +162,25 @@ export class JobFiles {
    * stored, the end's `reason` says why.
    */
   async withOutputs(
-    { job, attempt }: AttemptKey,
-    ended: JobStoringOutputs & Partial<Pick<LiveJob, 'cancel'>>,
+    attempt: AttemptKey,
+    ended: EndedJob,
     end: AttemptEnd,
     isolation: 'isolated' | 'plain' = 'plain',
+  ): Promise<AttemptEnd> {
+    const log = new TransferLog();
+    const whole = await this.#store(attempt, ended, end, { isolation, log });
+    if (ended.spec.logTransfers !== true) return whole;
+    return await log.complete(attemptLayout(this.#attempts, attempt), whole).catch((err: unknown) => {
+      this.#dependencies.logger.warn({ err, job: attempt.job }, 'the transfers of a job could not be added to its log');
+      return whole;
+    });
+  }
+
+  async #store(
+    { job, attempt }: AttemptKey,
+    ended: EndedJob,
+    end: AttemptEnd,
+    { isolation, log }: { readonly isolation: 'isolated' | 'plain'; readonly log: TransferLog },
   ): Promise<AttemptEnd> {
     const { spec, plan, shared, cancel = null } = ended;
     const layout = attemptLayout(this.#attempts, { job, attempt });
@@ -195,7 +214,8 @@ export class JobFiles {
       return await this.#confirmCause(endWithoutOutputs(error, end, runner), [work, outputs, tmp, overlay]);
     }
     const whole = kept === null ? end : { ...end, outputs: kept };
-    const problem = await this.#storeCaches({ job, attempt }, { spec, plan }, end);
+    if (kept !== null) log.outputsStored(kept.bytes);
+    const problem = await this.#storeCaches({ job, attempt }, { spec, plan }, end, log);
     return problem === null ? whole : { ...whole, reason: end.reason === null ? problem : `${end.reason}; ${problem}` };
   }
 
@@ -204,6 +224,7 @@ export class JobFiles {
     attempt: AttemptKey,
     { spec, plan }: Pick<Job, 'spec' | 'plan'>,
     { outcome }: AttemptEnd,
+    log: TransferLog,
   ): Promise<string | null> {
     const layout = attemptLayout(this.#attempts, attempt);
     try {
@@ -212,7 +233,7 @@ export class JobFiles {
       return `its caches were not stored: ${errorMessage(error)}`;
     }
     const store = (some: JobSpec): Promise<string | null> =>
-      this.#dependencies.caches.store({ id: attempt.job, spec: some, plan }, layout.work, outcome);
+      this.#dependencies.caches.store({ id: attempt.job, spec: some, plan }, layout.work, outcome, log);
     if (!this.#withoutCaches.has(attemptName(attempt))) return await store(spec);
     // The caches were not restored, so their folders must not replace the stored ones, which may have much more.
     const problem = await store({ ...spec, caches: (spec.caches ?? []).filter(({ mode }) => mode === 'write') });

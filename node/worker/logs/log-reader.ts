@@ -120,7 +120,8 @@ async function* readLog(
 }
 
 function hasEnded(layout: AttemptLayout): boolean {
-  return existsSync(layout.outcome) || existsSync(layout.forgotten) || !existsSync(layout.root);
+  const isComplete = existsSync(layout.outcome) && !existsSync(layout.openLog);
+  return isComplete || existsSync(layout.forgotten) || !existsSync(layout.root);
 }
 
 class OutputFile {

@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import { readdir, realpath, stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
+import { compareText } from '../../../src/base/text.ts';
 import { every, type Repeating } from '../../platform/every.ts';
 import type { RunnerConfig } from './machine.ts';
 
@@ -34,8 +35,9 @@ const SETTING_PATHS = [
 ];
 /** The folders in which programs are installed without a package manager. */
 const LOCAL_FOLDERS = ['/usr/local', '/opt'];
-/** The number of paths that are watched below each of these folders and of the sandbox paths, the nearest ones first. */
-const PATHS_PER_FOLDER = 250;
+/** The numbers of folders and programs that are watched in each of these folders and of the sandbox paths. */
+const WATCHED = { folders: 250, programFolders: 250, programs: 5000 };
+const PROGRAM_FOLDERS: ReadonlySet<string> = new Set(['bin', 'sbin']);
 const CHECK_EVERY_MS = 10_000;
 const IDENTITY_DIGITS = 16;
 
@@ -109,22 +111,31 @@ export class SystemWatch {
   }
 }
 
-/** Returns a path, the folders below it and the entries of those that are named `bin`, breadth first. */
+/**
+ * Returns a path and its entries, the nearest folders below it, and the programs of these. A program is an entry of a
+ * `bin` or `sbin`, which is watched because overwriting it does not change the time of its folder.
+ */
 async function upperPaths(root: string, dataDir: string): Promise<readonly string[]> {
-  const paths = [root];
-  // The loop also visits the paths that it adds.
-  for (const folder of paths) {
-    if (paths.length >= PATHS_PER_FOLDER) break;
-    // A file has no entries, and neither has a folder that sandboxes cannot read.
-    const entries = await readdir(folder, { withFileTypes: true }).catch(() => []);
-    const hasPrograms = folder === root || /\/s?bin$/.test(folder);
-    const watched = entries.filter((entry) => entry.isDirectory() || hasPrograms);
-    paths.push(
-      ...watched
-        .map(({ name }) => join(folder, name))
-        .filter((path) => path !== dataDir)
-        .toSorted(),
-    );
+  const folders = [root];
+  const programs: string[] = [];
+  // The loop also visits the folders that it adds.
+  for (const folder of folders) {
+    const entries = await entriesOf(folder, dataDir);
+    const hasPrograms = folder === root || PROGRAM_FOLDERS.has(basename(folder));
+    for (const { path, isFolder } of entries) {
+      const limit = WATCHED.folders + (PROGRAM_FOLDERS.has(basename(path)) ? WATCHED.programFolders : 0);
+      if (isFolder && folders.length < limit) folders.push(path);
+      else if (hasPrograms && programs.length < WATCHED.programs) programs.push(path);
+    }
   }
-  return paths.slice(0, PATHS_PER_FOLDER);
+  return [...folders, ...programs];
+}
+
+async function entriesOf(folder: string, dataDir: string): Promise<readonly { path: string; isFolder: boolean }[]> {
+  // A file has no entries, and neither has a folder that sandboxes cannot read.
+  const entries = await readdir(folder, { withFileTypes: true }).catch(() => []);
+  return entries
+    .map((entry) => ({ path: join(folder, entry.name), isFolder: entry.isDirectory() }))
+    .filter(({ path }) => path !== dataDir)
+    .toSorted((a, b) => compareText(a.path, b.path));
 }

@@ -2,7 +2,7 @@ import { unreachable } from '../../base/errors.ts';
 import { shortId } from '../../base/object-names.ts';
 import type { PipelineView, RepositoryEventView } from '../views/generated-layer-types.ts';
 
-const SHORT_COMMIT_LENGTH = 8;
+export const SHORT_COMMIT_LENGTH = 8;
 
 /** Returns a text such as `branch main` or `pull request 7` for the full name of a ref. */
 export function describeRef(ref: string): string {

@@ -64,6 +64,25 @@ describe('a repository of Gitea', { ...needs('gitea', 'sandboxes'), timeout: 240
     expect(await repo.logOf(reverted)).toContain(`deploys after ${bad}`);
   });
 
+  it('does not deploy an older commit after a newer one, unless a user retries that', async () => {
+    const gate = { script: 'true', rules: [{ exists: ['slow'], when: 'manual' }], allow_failure: false };
+    const deploy = { stage: 'deploy', script: 'echo deployed', environment: 'production' };
+    const repo = await connectNew(cluster(), gitea, 'order', { gate, deploy });
+    const older = repo.push('release', { slow: '' });
+    const { id } = await waitUntil(
+      'the gate',
+      async () =>
+        (await repo.client.pipelines.list({ commit: older })).items.find(({ status }) => status === 'manual') ?? null,
+    );
+    repo.copy.git('rm', 'slow');
+    expect(await repo.verdictOf(repo.push('release', { quick: '' }))).toBe('success');
+    const played = await repo.quorate(['pipeline', 'play', 'gate', id]);
+    expect(played.stdout).toContain('has begun to deploy to production');
+    const retried = await repo.quorate(['pipeline', 'retry', 'deploy', id]);
+    expect(retried.stderr).toContain('the commit of this deployment is outdated');
+    expect(retried.stdout).toContain('| deployed');
+  });
+
   it('blocks the merge of a failing change, and gives protected variables only to the protected branch', async () => {
     const deploy = { script: 'echo "key: ${KEY:+given}."', environment: 'production' };
     const repo = await connectNew(cluster(), gitea, 'merges', { check: CHECK, deploy });

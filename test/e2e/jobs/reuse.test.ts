@@ -261,6 +261,30 @@ describe('reuse', needs('sandboxes'), () => {
     expect((await pipeline(path)).ran).toEqual(['late', 'listing', 'plain']);
   });
 
+  it('dates the artifacts of stages whole seconds apart, and after the cache of the last pipeline', async () => {
+    const { pipeline } = await team();
+    const producer = (stage: string) => ({ stage, script: `cat a > ${stage}`, artifacts: { paths: [stage] } });
+    const isNewer = (one: string, other: string) => `test "$(date -r ${one} +%s)" -gt "$(date -r ${other} +%s)"`;
+    const stages = ['one', 'two', 'three', 'four', 'five', 'six'];
+    const use = {
+      stage: 'use',
+      variables: { QUORATE_INPUTS: 'a' },
+      cache: { key: '$CI_JOB_NAME', paths: ['made'] },
+      script: [
+        isNewer('two', 'one'),
+        isNewer('six', 'five'),
+        `test ! -e made || ${isNewer('one', 'made')}`,
+        'date > made',
+      ],
+    };
+    const producers = Object.fromEntries(stages.map((stage) => [stage, producer(stage)]));
+    const config = JSON.stringify({ stages: [...stages, 'use'], ...producers, use });
+    const { path, write } = await projectFolder({ '.gitlab-ci.yml': config, a: '1' });
+    await pipeline(path);
+    write({ a: '2' });
+    expect((await pipeline(path)).ran).toContain('use');
+  });
+
   it('runs the jobs that share a cache', async () => {
     const { pipeline } = await team();
     const job = (stage: string, key: string, policy: string) => ({

@@ -8,6 +8,8 @@ import type { PipelineJobState, PipelineState } from './pipeline-state.ts';
 export interface ArtifactProducer {
   /** The place in the order of `startOrder`. */
   readonly position: number;
+  /** What is equal for jobs that become due together: see `turnOf`. */
+  readonly turn: string;
   readonly submittedAt: number;
   readonly endedAt: number;
   readonly isReused: boolean;
@@ -31,16 +33,30 @@ export function startOrder({ jobs }: PipelineState): readonly PipelineJobState[]
   return [...order].flatMap((job) => [job, ...(job.child === null ? [] : startOrder(job.child))]);
 }
 
-/** Returns times that keep only the order of the jobs, because the script of a reusable job must contain no time. */
+/** Returns what is equal for the jobs of one pipeline and stage that wait for the same jobs. */
+export function turnOf({ path, planned: { stage, needs } }: PipelineJobState): string {
+  return JSON.stringify([path.slice(0, -1), stage, needs]);
+}
+
+/**
+ * Returns times that keep only the order of the jobs, because the script of a reusable job must contain no time. Each
+ * turn gets its own second, since many programs do not compare fractions.
+ */
 export function timesByPosition(producers: readonly ArtifactProducer[]): ReadonlyMap<ArtifactProducer, ArtifactTime> {
   const sorted = producers.toSorted((a, b) => a.position - b.position);
-  return new Map(sorted.map((producer, rank) => [producer, { nanoseconds: rank }]));
+  const times = new Map<ArtifactProducer, ArtifactTime>();
+  let seconds = 0;
+  for (const [rank, producer] of [...sorted.entries()].toReversed()) {
+    if (producer.turn !== (sorted[rank + 1] ?? producer).turn) seconds -= 1;
+    times.set(producer, { seconds, nanoseconds: rank });
+  }
+  return times;
 }
 
 /**
  * Returns the times of the artifacts that do not keep their own. A job that runs after a hit can write its artifacts in
  * the same second, and their times are rounded down. All jobs that have ended in that second before it are therefore
- * dated at the end of the previous second, in their order.
+ * dated in the last millisecond of the previous second, in their order.
  */
 export function timesOfHits(producers: readonly ArtifactProducer[]): ReadonlyMap<ArtifactProducer, ArtifactTime> {
   const hits = producers.filter(({ isReused }) => isReused);
@@ -50,7 +66,7 @@ export function timesOfHits(producers: readonly ArtifactProducer[]): ReadonlyMap
     const seconds = secondOf(producer.endedAt);
     const ms = producer.endedAt % 1000;
     if (followers.some((follower) => endsJustBefore(producer, follower)))
-      times.set(producer, { seconds: seconds - 1, nanoseconds: 999_999_000 + ms });
+      times.set(producer, { seconds: seconds - 1, nanoseconds: 999_000_000 + (ms + 1) * 999 });
     else if (producer.isReused) times.set(producer, { seconds, nanoseconds: ms * 1_000_000 + 1 });
   }
   return times;

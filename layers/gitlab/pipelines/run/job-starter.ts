@@ -13,7 +13,7 @@ import { InvalidConfig } from '../config/problem.ts';
 import { lookupIn, rootFor } from '../plan/job-checkout.ts';
 import type { PlannedJob, ScriptJob, TriggerJob } from '../plan/plan.ts';
 import { withRegistry } from '../variables/registry-variables.ts';
-import { type ArtifactProducer, startOrder } from './artifact-times.ts';
+import { type ArtifactProducer, startOrder, turnOf } from './artifact-times.ts';
 import { generatorsOf, planChild } from './child-pipeline.ts';
 import { throwIfArtifactsGone, throwIfSourcesGone } from './gone-content.ts';
 import { readDotenv, readGeneratedConfig } from './job-outputs.ts';
@@ -25,6 +25,7 @@ import {
   type PipelineJobStart,
   triggerSpec,
 } from './job-spec.ts';
+import { expectNoNewerDeployment } from './outdated-deployment.ts';
 import { allPipelines, fullName, type PipelineJobState, type PipelineState } from './pipeline-state.ts';
 import { type RunRecord, storeRecord } from './record.ts';
 import type { LocalSources } from './recorded-sources.ts';
@@ -86,6 +87,10 @@ export class JobStarter {
     const pipelineUrl = record.clusterUrl && `${record.clusterUrl}/ui/pipelines/${group.id}`;
     const common = { run: record, job, path, generation, given, pipelineUrl };
     try {
+      // A user who plays or retries a deployment may want to go back to its commit, and gets only a warning.
+      const isAutomatic = generation === 0 && job.when !== 'manual';
+      if (record.event !== undefined && isAutomatic && job.environment?.action === 'start')
+        await expectNoNewerDeployment(this.#run, job.environment.name);
       const named = new Map(pipeline.jobs.map((state) => [state.planned.name, state]));
       const foreign = job.kind === 'script' ? this.#fromOtherPipelines(job, Variables.ofJob(given, job)) : [];
       const dependencies = [...job.dependencies.flatMap((name) => named.get(name) ?? []), ...foreign];
@@ -256,10 +261,12 @@ function producersAmong(
 ): ReadonlyMap<string, ArtifactProducer> {
   const producers = new Map<string, ArtifactProducer>();
   const order = dependencies.length === 0 ? [] : startOrder(root).map(fullName);
-  for (const { path, view } of dependencies) {
+  for (const job of dependencies) {
+    const { view } = job;
     if (view === null || view.finalAt === null) continue;
     producers.set(view.id, {
-      position: order.indexOf(fullName({ path })),
+      position: order.indexOf(fullName(job)),
+      turn: turnOf(job),
       submittedAt: Date.parse(view.submittedAt),
       endedAt: Date.parse(view.finalAt),
       isReused: view.reuse?.state === 'hit',

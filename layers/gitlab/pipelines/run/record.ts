@@ -63,6 +63,8 @@ export interface RunRecord extends PipelineRecord {
   /** Whether the job that has started the run, if any, does not wait for it. */
   readonly detached?: true | undefined;
   readonly settings: JobSettings;
+  /** The event of a connected repository that has started the run. */
+  readonly event?: string | undefined;
   /** Set if the run has files or commits that were not pushed. */
   readonly localChanges?: true | undefined;
   /** The URL at which users reach the cluster, for `CI_PIPELINE_URL`. Records of earlier versions lack it. */

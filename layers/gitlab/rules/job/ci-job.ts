@@ -98,9 +98,10 @@ export interface Cache extends KeptFiles {
   readonly unprotect: boolean;
 }
 
-/** A time before the checkout's. Without `seconds`, it is in the second of the job's start. */
+/** A time before the checkout's. */
 export interface ArtifactTime {
-  readonly seconds?: number;
+  /** A positive number counts from the epoch, and any other from the second of the job's start. */
+  readonly seconds: number;
   readonly nanoseconds: number;
 }
 

@@ -34,6 +34,8 @@ export interface CacheOfJob {
   readonly cache: JobCache;
   /** The work folder of the job. */
   readonly work: string;
+  /** Called with the size of the cache once it is stored. */
+  readonly onStored?: (bytes: number) => void;
 }
 
 const HOUR_MS = 60 * 60_000;
@@ -110,6 +112,7 @@ export class StoredCaches {
     if (!isNamed) await this.#dependencies.names.set(named, job.id);
     if (before !== null && !isWhole) this.#suspect.delete(before.digest);
     if (!isWhole) this.#completeAt.set(completeKey(used), Date.now());
+    used.onStored?.(bytes);
     return digest;
   }
 

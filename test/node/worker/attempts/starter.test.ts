@@ -12,7 +12,7 @@ import type { Job, LiveJob } from '../../../../src/jobs/job.ts';
 import { amounts, assign, FAILED, I1, R1, register, submit, TestReplica } from '../../../src/builders.ts';
 
 const inputs = { rootDigest: `sha256:${'ab'.repeat(32)}` };
-const READY: PreparedInputs = { kind: 'ready', folder: '/staging/x', hasOwner: false };
+const READY: PreparedInputs = { kind: 'ready', folder: '/staging/x', hasOwner: false, transfers: '' };
 const IMAGES = {
   job: { id: 'i', layers: [], env: [], entrypoint: [], command: [], user: '', workdir: '', ports: [] },
   services: [],

@@ -3,7 +3,11 @@ import { SystemWatch } from '../../../../node/worker/machine/system-watch.ts';
 import { projectFolder } from '../../../support/workloads/project-folder.ts';
 
 it('has another identity after a change of a program or of PATH, but not of its own data', async () => {
-  const { path, write } = await projectFolder({ 'tools/bin/cc': '1', 'data/log': '' });
+  const many = Array.from({ length: 260 }, (_, at) => [
+    [`a/${at}/file`, ''],
+    [`tools/bin/a${at}`, ''],
+  ]).flat();
+  const { path, write } = await projectFolder({ ...Object.fromEntries(many), 'tools/bin/cc': '1', 'data/log': '' });
   const watch = await SystemWatch.open({ sandboxPaths: [path], jobUser: null, dataDir: `${path}/data` });
   onTestFinished(() => {
     watch.stop();

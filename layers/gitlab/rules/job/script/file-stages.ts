@@ -24,11 +24,18 @@ export function sharesFiles({ caches, dependencies, artifacts }: CiJob): boolean
   return caches.length + dependencies.length + artifacts.size > 0;
 }
 
+/** Returns whether the log of a job names the caches and artifacts that it gets and stores. */
+export function logsTransfers(job: CiJob, level: number): boolean {
+  return sharesFiles(job) && levelHas(level, 'spec.logTransfers');
+}
+
 /** Returns the commands that give the inputs the time of the job's start, as a clone does. */
-export function touchInputs(job: CiJob, { project }: ScriptContents): readonly string[] {
+export function touchInputs(job: CiJob, { project, caches }: ScriptContents): readonly string[] {
   // Caches and artifacts may have been written after the folders of this job.
   const touchCheckout = `${sharesFiles(job) ? '_make_recent' : '_date_files'} ${quote(checkoutFolder(project))} || _fail 1`;
+  const age = -Math.min(0, ...Array.from(job.dependencyTimes?.values() ?? [], ({ seconds }) => seconds));
   return [
+    ...(age > 0 ? caches.map(({ spec }) => `_outwait_cache ${spec.path} ${age}`) : []),
     ...(job.sources.kind === 'uploaded' ? [touchCheckout] : []),
     ...job.dependencies.map((folder) => dateArtifacts(folder, job.dependencyTimes?.get(folder))),
   ];
@@ -39,7 +46,7 @@ function dateArtifacts(folder: string, time: ArtifactTime | undefined): string {
   if (time === undefined)
     return `[ -f ${quote(folder + ATTRIBUTES_SUFFIX)} ] && _has_programs || _make_recent ${quote(folder)}`;
   const fraction = String(time.nanoseconds).padStart(9, '0');
-  return `_forget_times ${quote(folder)} && _date_artifacts ${quote(folder)} ${fraction} ${time.seconds ?? ''} || _fail 1`;
+  return `_forget_times ${quote(folder)} && _date_artifacts ${quote(folder)} ${fraction} ${time.seconds} || _fail 1`;
 }
 
 /** Returns the command that lists the files of a partial checkout, before anything is added to them. */
@@ -84,11 +91,15 @@ export function archiveAll(job: CiJob, { caches, level }: ScriptContents): reado
   const moved = caches.filter(({ spec }) => spec.keepTimes === true);
   const stored = caches.filter(({ spec }) => spec.keepTimes !== true && spec.mode !== 'read');
   const archived = [...job.artifacts.keys()].filter((folder) => folder.startsWith(FOLDERS.artifacts));
+  const nameOf = (folder: string): string => {
+    if (!logsTransfers(job, level)) return '';
+    return folder.startsWith(FOLDERS.artifacts) ? 'Artifacts' : 'Report';
+  };
   return [
     // A cache never makes a job fail, and an incomplete one is not stored.
     ...stored.map(({ spec, files }) => `${keepFiles(spec.path, files)} || rm -rf ${spec.path}`),
     ...moved.map(selectCache),
-    ...Array.from(job.artifacts, ([folder, files]) => `${keepFiles(folder, files)} || _fail 1`),
+    ...Array.from(job.artifacts, ([folder, files]) => `${keepFiles(folder, files, nameOf(folder))} || _fail 1`),
     ...[...archived, ...stored.map(({ spec }) => spec.path)].map((folder) => `_redirect_links ${quote(folder)}`),
     ...stored.map(({ spec }) => listCache(spec.path, level)),
     ...archived.map((folder) => `_list_attributes ${quote(folder)} ${quote(folder + ATTRIBUTES_SUFFIX)} || _fail 1`),
@@ -127,6 +138,7 @@ function selectCache({ spec, files }: PlannedCache): string {
   const skip = spec.mode === 'read' ? 'true' : SKIPS[files.when];
   return [
     '(',
+    '_kept_as=',
     `if ${skip}; then _pass_on_only ${restoredMark(spec.path)}; fi`,
     ...selectFiles(spec.path, files, MOVES_PER_CACHE),
     `) || rm -rf "$_files/.kept/${spec.path}"`,
@@ -167,10 +179,12 @@ function selectFiles(folder: string, { paths, exclude, untracked }: KeptFiles, m
 /**
  * Returns a command that copies files of the project to a folder, which stays absent if there are none. The command
  * fails if a file cannot be copied.
+ * @param name the word after which the log lists the matches of each pattern, or empty if it does not list them
  */
-function keepFiles(folder: string, files: KeptFiles): string {
+function keepFiles(folder: string, files: KeptFiles, name = ''): string {
   return [
     `${SKIPS[files.when]} || (`,
+    `_kept_as=${name}`,
     ...selectFiles(folder, files, 0),
     '_drop_special',
     `_publish ${quote(folder)}`,

@@ -35,6 +35,7 @@ const FIELDS = {
   workdir: 'kept',
   stdin: 'kept',
   inputs: 'kept',
+  logTransfers: 'kept',
   resources: 'kept',
   limits: 'kept',
   constraints: 'kept',

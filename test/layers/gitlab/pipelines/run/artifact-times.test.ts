@@ -1,7 +1,14 @@
 import { expect, it } from 'vitest';
-import { timesOfHits } from '../../../../../layers/gitlab/pipelines/run/artifact-times.ts';
+import { timesByPosition, timesOfHits } from '../../../../../layers/gitlab/pipelines/run/artifact-times.ts';
 
-const hit = (at: number) => ({ position: 0, submittedAt: at - 5, endedAt: at, isReused: true, listsModes: true });
+const hit = (at: number) => ({
+  position: 0,
+  turn: '',
+  submittedAt: at - 5,
+  endedAt: at,
+  isReused: true,
+  listsModes: true,
+});
 const ran = (submittedAt: number, endedAt: number) => ({ ...hit(endedAt), submittedAt, isReused: false });
 
 it.each([
@@ -14,7 +21,7 @@ it.each([
   // The artifacts of a job that has run are from any whole second between its submission and its end.
   const ranges = producers.map((producer) => {
     const time = times.get(producer);
-    const given = time && time.seconds! * 1e9 + time.nanoseconds;
+    const given = time && time.seconds * 1e9 + time.nanoseconds;
     const [from, to] = [producer.submittedAt, producer.endedAt].map((ms) => given ?? Math.floor(ms / 1000) * 1e9);
     return { from: from!, to: to! };
   });
@@ -23,4 +30,14 @@ it.each([
 
 it('leaves the times of a pipeline without hits', () => {
   expect(timesOfHits([ran(8000, 10_050), ran(10_130, 12_000)]).size).toBe(0);
+});
+
+it('gives each turn its own second, and none to the jobs that run beside others', () => {
+  const producers = ['build', 'build', 'generate', 'pack', 'pack'].map((turn, position) => ({
+    ...hit(0),
+    turn,
+    position,
+  }));
+  const times = timesByPosition(producers.toReversed());
+  expect(producers.map((producer) => times.get(producer)!.seconds)).toEqual([-2, -2, -1, 0, 0]);
 });
