@@ -3,7 +3,7 @@ import type { JobSpec } from './spec.ts';
 // `quorate debug` runs a copy of a finished job, in which its user gets a shell.
 
 /** The label of such a copy, with the id of the original. The token of a job that has it can change nothing. */
-export const DEBUG_LABEL = 'debug.of';
+export const DEBUG_LABEL = 'quorate.debug.of';
 
 /** The label with the environment to which a job deploys. */
 export const ENVIRONMENT_LABEL = 'environment';

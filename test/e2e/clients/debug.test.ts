@@ -29,7 +29,7 @@ beforeAll(async () => {
 });
 
 const debug = (id: string, stdin: string, ...flags: string[]) => runQuorate(['debug', id, ...flags], { env, stdin });
-const copiesOf = async (id: string) => (await client.jobs.list({ labels: { 'debug.of': id } })).items;
+const copiesOf = async (id: string) => (await client.jobs.list({ labels: { 'quorate.debug.of': id } })).items;
 
 async function finished(spec: JobSpec, by = env): Promise<string> {
   const { stdout } = await runQuorate(['submit', '--file', '-'], {
