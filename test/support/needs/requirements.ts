@@ -96,6 +96,7 @@ export const REQUIREMENTS = {
   helm: program('helm', 'conda', 'kubernetes-helm=4.2.0'),
   make: program('make', 'apt'),
   minio: program('minio', 'conda', 'minio-server=2025.01.20.14.49.07'),
+  postgres: { probe: 'ls /usr/lib/postgresql/*/bin/postgres', packages: { apt: 'postgresql' } },
   prometheus: program('prometheus promtool', 'apt', 'prometheus'),
   ps: program('ps pgrep', 'apt', 'procps'),
   rpm: program('rpmbuild', 'apt', 'rpm'),
