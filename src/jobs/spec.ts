@@ -187,7 +187,7 @@ export const jobSpecSchema = z.strictObject({
     .boolean()
     .optional()
     .describe(
-      "Adds lines to the job's standard output that say which caches were found, and what was stored, with sizes and times. A job without inputs and caches gets none.",
+      "Adds lines to the job's standard output that say which caches were found, and what was stored, with sizes and times. A job with neither `inputs` nor `caches` gets no such lines.",
     ),
   reuse: reuseSchema
     .optional()

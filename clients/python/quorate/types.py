@@ -200,7 +200,7 @@ class JobSpec(TypedDict, total=False):
     caches: list[Cache]
     """Folders that are restored from earlier jobs of the same project, and stored for later ones."""
     logTransfers: bool
-    """Adds lines to the job's standard output that say which caches were found, and what was stored, with sizes and times. A job without inputs and caches gets none."""
+    """Adds lines to the job's standard output that say which caches were found, and what was stored, with sizes and times. A job with neither `inputs` nor `caches` gets no such lines."""
     reuse: Reuse
     """If an equal job of the project has succeeded, the job does not run, and gets the outputs and the log of that one. It runs in a sandbox unless it has an `image` or a `system`."""
     resources: Resources
@@ -319,7 +319,7 @@ class BatchJobSpec(_BatchJobSpec, total=False):
     caches: list[Cache]
     """Folders that are restored from earlier jobs of the same project, and stored for later ones."""
     logTransfers: bool
-    """Adds lines to the job's standard output that say which caches were found, and what was stored, with sizes and times. A job without inputs and caches gets none."""
+    """Adds lines to the job's standard output that say which caches were found, and what was stored, with sizes and times. A job with neither `inputs` nor `caches` gets no such lines."""
     reuse: Reuse
     """If an equal job of the project has succeeded, the job does not run, and gets the outputs and the log of that one. It runs in a sandbox unless it has an `image` or a `system`."""
     resources: Resources
@@ -449,7 +449,7 @@ class SubmittedJobSpec(_SubmittedJobSpec, total=False):
     caches: list[Cache]
     """Folders that are restored from earlier jobs of the same project, and stored for later ones."""
     logTransfers: bool
-    """Adds lines to the job's standard output that say which caches were found, and what was stored, with sizes and times. A job without inputs and caches gets none."""
+    """Adds lines to the job's standard output that say which caches were found, and what was stored, with sizes and times. A job with neither `inputs` nor `caches` gets no such lines."""
     reuse: Reuse
     """If an equal job of the project has succeeded, the job does not run, and gets the outputs and the log of that one. It runs in a sandbox unless it has an `image` or a `system`."""
     resources: Resources

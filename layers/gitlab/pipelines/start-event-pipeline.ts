@@ -63,7 +63,7 @@ export async function startEventPipeline(
     else if (wantsLfs) refusal.abort(new Rejection('invalidRequest', NO_LFS));
   };
   const settings = jobSettingsOf(preparation, stored);
-  const request = { plan, played, settings, detached: true, event, clusterUrl } as const;
+  const request = { plan, played, settings, detached: true, event, eventRef: preparation.ref, clusterUrl } as const;
   const { run } = await startPipeline(client, source, request, { signal: refusal.signal, onEvent });
   return { pipeline: run.group.id };
 }

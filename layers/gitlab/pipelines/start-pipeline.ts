@@ -43,6 +43,8 @@ export type StartPipelineRequest = Pick<
   RunRecord,
   'plan' | 'played' | 'settings' | 'detached' | 'clusterUrl' | 'event'
 > & {
+  /** The full name of the event's ref, such as `refs/pull/1/head`. */
+  readonly eventRef?: string;
   /** The running job that will wait for the pipeline. */
   readonly job?: string | undefined;
 };
@@ -134,7 +136,8 @@ async function upload(
     recorded,
     sources,
     checkouts: { submodules, variants },
-    revision: shortHash([source.checkout.commit, content]),
+    // An event runs the files of its commit, which saves hashing their list.
+    revision: shortHash([source.checkout.commit, event === undefined ? content : null]),
   };
   for (const message of source.takeWarnings()) options.onEvent({ kind: 'warning', message });
   const keepAll = async (): Promise<Pick<Uploaded, 'digest' | 'project'>> => {
@@ -160,9 +163,9 @@ async function create(
   client: QuorateClient,
   source: Project,
   { record, digest, project, concealed, fields }: Uploaded,
-  { job, event }: StartPipelineRequest,
+  { job, event, eventRef }: StartPipelineRequest,
 ): Promise<Created> {
-  const { name, title, origin } = describe(source, record.plan, event);
+  const { name, title, origin } = describe(source, record.plan, eventRef);
   const secrets = concealed.secrets.size === 0 ? undefined : Object.fromEntries(concealed.secrets);
   const request = { project, name, origin, record: digest, ...fields, ...pipelineSubject(record), job, event, secrets };
   const once = { idempotencyKey: randomUUID() };
@@ -194,7 +197,7 @@ async function create(
 function describe(
   source: Project,
   plan: PipelinePlan,
-  ofRepository: string | undefined,
+  eventRef: string | undefined,
 ): Pick<PipelineRequest, 'name' | 'title'> & { readonly origin: string } {
   const {
     CI_PROJECT_PATH: path,
@@ -204,12 +207,12 @@ function describe(
     CI_COMMIT_TITLE: title = '',
     CI_PROJECT_URL: url,
   } = source.event;
-  const place = ofRepository === undefined ? workingCopyId(source.checkout.folder) : shortHash(url);
+  // The folder alone is not unique, because sandboxed jobs clone to the same path. So hash the project's path too.
+  const ofWorkingCopy = `${workingCopyId(source.checkout.folder)}/${shortHash([path, ref, event, file])}`;
   return {
     name: shorten(plan.name || `${path} ${ref}`),
     title: shorten(plan.name || title) || undefined,
-    // The folder alone is not unique, because sandboxed jobs clone to the same path. So hash the project's path too.
-    origin: `${place}/${shortHash([path, ref, event, file])}`,
+    origin: eventRef === undefined ? ofWorkingCopy : `${shortHash(url)}/${shortHash(eventRef)}`,
   };
 }
 

@@ -89,8 +89,8 @@ _keep_pattern() {
   _braces _keep_matches "$1" && _flush || return
   case ${_kept_as:+named}:$_matches in
     *:0) printf 'WARNING: %s: no matching files in the project\n' "$1" ;;
-    named:1) printf '%s: %s\n' "$_kept_as" "${_found#./}" ;;
-    named:*) printf '%s: %s and %s more\n' "$_kept_as" "${_found#./}" $((_matches - 1)) ;;
+    named:1) printf '%s: found %s\n' "$_kept_as" "${_found#./}" ;;
+    named:*) printf '%s: found %s and %s more\n' "$_kept_as" "${_found#./}" $((_matches - 1)) ;;
   esac
 }
 _keep_matches() {

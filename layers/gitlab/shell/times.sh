@@ -39,8 +39,8 @@ _date_files() {
   _for_tree "$1" 'exec touch -c -r "$0" "$@"' "$_reference" d
 }
 
-# `_outwait_cache FOLDER SECONDS` delays the job's start until artifacts of that age are newer than the cache.
-_outwait_cache() {
+# `_wait_for_older_cache FOLDER SECONDS` delays the job's start until artifacts of that age are newer than the cache.
+_wait_for_older_cache() {
   _reference=$_files/.artifact-time
   {
     _time=$(date -r "$GITLAB_ENV" +%s) && touch -d "@$((_time - $2))" "$_reference" &&
@@ -49,8 +49,9 @@ _outwait_cache() {
   sleep $(($2 + 1)) && touch "$GITLAB_ENV"
 }
 
-# `_date_artifacts FOLDER NANOSECONDS SECONDS` gives all artifacts of a job one time (`ArtifactTime`), at the latest in
-# the second of this job's start. They must be older than the checkout, and newer than the caches of earlier pipelines.
+# `_date_artifacts FOLDER NANOSECONDS SECONDS` gives all artifacts of a job one time, at the latest in the second of
+# this job's start, from which SECONDS counts unless it is positive. They must be older than the checkout, and newer
+# than the caches of earlier pipelines.
 _date_artifacts() {
   [ -d "$1" ] && command -v touch >/dev/null || return 0
   _reference=$_files/.artifact-time

@@ -220,8 +220,13 @@ export class Bucket {
       await objects.expectPrevious();
       return entry.size;
     }
-    // A failed read, such as a throttled one, has shown no object either. Only an answer proves that it is absent.
-    if (await hasEnd(objects, entry, 'current')) return entry.size;
+    // `look` also lists a blob whose read has failed, so it is read again. It is absent only if the bucket says so, or
+    // once the check of a failing object has recorded it as damaged.
+    const isThere = await hasEnd(objects, entry, 'current').catch((error: unknown) => {
+      this.#evidence.suspect(entry);
+      throw error;
+    });
+    if (isThere) return entry.size;
     // The blob may have got another object during the read, as when a move has ended.
     const [latest = null] = await this.#journal.findLatest([name]);
     return latest === null || latest.object === entry.object ? null : await this.size(name);

@@ -46,7 +46,7 @@ export interface AttemptLayout {
   /** The outcome file after it was committed. */
   readonly forgotten: string;
   /** Exists until the node has added its own lines to the end of the log; see `transfer-log.ts`. */
-  readonly openLog: string;
+  readonly logOpenMarker: string;
   readonly meta: string;
   /** The folder for a container's own files; see `isolation/container/container.ts`. */
   readonly container: string;
@@ -90,7 +90,7 @@ export function attemptLayout(attempts: string, key: AttemptKey): AttemptLayout 
     times: `${root}/times`,
     outcome: `${root}/outcome`,
     forgotten: `${root}/forgotten`,
-    openLog: `${root}/open-log`,
+    logOpenMarker: `${root}/open-log`,
     meta: `${root}/meta`,
     container: `${root}/container`,
     overlay: `${root}/overlay`,

@@ -40,7 +40,7 @@ export function prepareFolder(
 ): { readonly cwd: string; readonly stdin: string } {
   // The inputs replace the empty work folder, if there is one.
   if (inputs !== undefined) renameSync(inputs, layout.work);
-  if (logPreface !== undefined) writeFileSync(layout.openLog, '', { mode: FILE_MODE });
+  if (logPreface !== undefined) writeFileSync(layout.logOpenMarker, '', { mode: FILE_MODE });
   if (spec.buildsFolder === true && isolation !== 'process') createBuildsFolder(layout.work);
   const cwd = spec.workdir === undefined ? layout.work : createWorkdir(layout.work, spec.workdir);
   if (spec.stdin === undefined) return { cwd, stdin: '/dev/null' };

@@ -47,7 +47,7 @@ export interface Assignment {
   readonly inputs?: string;
   /** Set if `inputs` already belongs to the user of a sandbox. */
   readonly inputsHaveOwner?: true;
-  /** The first lines of the standard output. The log of such an attempt stays open for the node: see `openLog`. */
+  /** The first lines of the standard output. The log of such an attempt stays open for the node: see `logOpenMarker`. */
   readonly logPreface?: string;
   /**
    * A folder with `bin/quorate` and all that this needs, for the PATH of the job. Without it, the job gets no such

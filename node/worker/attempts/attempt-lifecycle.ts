@@ -119,14 +119,17 @@ export class AttemptLifecycle {
     const room = this.#startQueue.ended(event);
 
     this.#storing.set(name, event.job);
-    // A log that gets further lines is delivered with the report of the end.
-    const isLogOpen = assignments.job(event.job)?.spec.logTransfers === true;
-    const delivery = event.end.silent === true || isLogOpen ? undefined : logs.deliver?.(event);
+    const deliver = (ended: EndedEvent): Promise<unknown> | undefined =>
+      ended.end.silent === true ? undefined : logs.deliver?.(ended);
+    // A log is delivered while the outputs are stored, unless it gets lines about them.
+    const logsTransfers = assignments.job(event.job)?.spec.logTransfers === true;
+    const earlyDelivery = logsTransfers ? undefined : deliver(event);
     for (const prerequisite of this.#prerequisites(event)) await prerequisite;
     // A registration need not wait for the outputs, because `uncommittedEnds` keeps it from declaring the attempt lost.
     this.#unreported.delete(name);
     const job = assignments.job(event.job);
     const end = job !== undefined && mayHaveOutputs(event, job) ? await this.#withOutputs(event, job) : event.end;
+    const delivery = logsTransfers ? deliver({ ...event, end }) : earlyDelivery;
     if (delivery !== undefined) await delivery;
     this.#storing.delete(name);
     // A new runner process may have listed the attempt again meanwhile.

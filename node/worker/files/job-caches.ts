@@ -66,11 +66,11 @@ export class JobCaches {
       if (cache.mode === 'write') continue;
       try {
         const found = await this.#restore({ job, cache, work }, added, signal);
-        if (found === null) log.cache(cache, 'miss');
+        if (found === null) log.cacheResult(cache, 'miss');
         else log.cacheRestored(cache, found);
       } catch (err) {
         if (signal.aborted) break;
-        log.cache(cache, `not restored: ${errorMessage(err)}`);
+        log.cacheResult(cache, `not restored: ${errorMessage(err)}`);
         const about = { err, job: job.id, cache: cache.key };
         this.#dependencies.logger.warn(about, 'a job starts without a cache, which could not be restored');
       }
@@ -102,14 +102,13 @@ export class JobCaches {
       try {
         expectInside(cache.path);
         const isToStore = isStoredAfter(outcome, cache);
-        let storedBytes = null as number | null;
-        const onStored = (bytes: number): void => void (storedBytes = bytes);
+        const onStored = (bytes: number): void => log.cacheStored(cache, bytes);
         const keep = await this.#policyOf(cache).store({ job, cache, work, outcome, isToStore, isPrivate, onStored });
         if (keep !== null) keeps.push(keep);
-        if (storedBytes !== null) log.cacheStored(cache, storedBytes);
-        else if (cache.mode !== 'read') log.cache(cache, whyNotStored(outcome, cache));
+        if (cache.mode !== 'read' && !log.has(cache)) log.cacheResult(cache, whyNotStored(outcome, cache));
       } catch (err) {
-        log.cache(cache, `not stored: ${errorMessage(err)}`);
+        // The reason of the attempt has the error. It may name files, and these lines are not masked.
+        log.cacheResult(cache, 'could not be stored');
         logger.warn({ err, job: job.id, cache: cache.key }, 'a cache of a job could not be stored');
         problems.push(`the cache ${cache.key} was not stored: ${errorMessage(err)}`);
       }
@@ -199,5 +198,5 @@ function isStoredAfter(outcome: AttemptEnd['outcome'], { mode, on = 'succeeded' 
 
 function whyNotStored(outcome: AttemptEnd['outcome'], cache: JobCache): string {
   if (!isStoredAfter(outcome, cache)) return `not stored after the outcome "${outcome}"`;
-  return cache.mode === 'resident' ? 'not stored again' : 'unchanged';
+  return cache.mode === 'resident' ? 'not stored this time' : 'unchanged';
 }

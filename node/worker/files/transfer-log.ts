@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { open, rm, stat } from 'node:fs/promises';
 import { formatShortDuration, formatSize } from '../../../src/api/wording/format.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
 import type { JobCache } from '../../../src/jobs/caches.ts';
 import type { AttemptEnd } from '../../../src/jobs/job.ts';
 import type { AttemptLayout } from '../../platform/attempts/attempt-layout.ts';
@@ -10,6 +11,7 @@ import type { AttemptLayout } from '../../platform/attempts/attempt-layout.ts';
  * so a step has taken the time since the previous line.
  */
 export class TransferLog {
+  readonly #caches = new Set<JobCache>();
   #text = '';
   #stepBeganAt = performance.now();
 
@@ -23,16 +25,22 @@ export class TransferLog {
 
   cacheRestored(cache: JobCache, { name, bytes }: { readonly name: string; readonly bytes: number }): void {
     const hit = name === cache.key ? 'hit' : `miss, restored the fallback "${name}"`;
-    this.cache(cache, `${hit}, ${formatSize(bytes)} in ${this.#elapsed()}`);
+    this.cacheResult(cache, `${hit}, ${formatSize(bytes)} in ${this.#elapsed()}`);
   }
 
   cacheStored(cache: JobCache, bytes: number): void {
-    this.cache(cache, `stored ${formatSize(bytes)} in ${this.#elapsed()}`);
+    this.cacheResult(cache, `stored ${formatSize(bytes)} in ${this.#elapsed()}`);
   }
 
-  /** Adds what else has become of a cache. */
-  cache({ key }: JobCache, result: string): void {
-    this.#add(`cache "${key}": ${result}`);
+  /** Adds a line with any other result for a cache. */
+  cacheResult(cache: JobCache, result: string): void {
+    this.#caches.add(cache);
+    this.#add(`cache "${cache.key}": ${result}`);
+  }
+
+  /** Returns whether there is a line about this cache. */
+  has(cache: JobCache): boolean {
+    return this.#caches.has(cache);
   }
 
   outputsStored(bytes: number): void {
@@ -45,9 +53,9 @@ export class TransferLog {
    * @throws a system error
    */
   async complete(layout: AttemptLayout, end: AttemptEnd): Promise<AttemptEnd> {
-    if (end.logBytes === undefined) return end;
-    if (existsSync(layout.openLog) && end.cut?.includes('stdout') !== true) await this.#appendTo(layout.stdout);
-    await rm(layout.openLog, { force: true });
+    if (end.logBytes === undefined || end.cut !== undefined) return end;
+    if (existsSync(layout.logOpenMarker)) await this.#appendTo(layout.stdout);
+    await rm(layout.logOpenMarker, { force: true });
     const [stdout, stderr] = await Promise.all([stat(layout.stdout), stat(layout.stderr)]);
     return { ...end, logBytes: stdout.size + stderr.size };
   }
@@ -56,6 +64,7 @@ export class TransferLog {
     if (this.#text === '') return;
     await using file = await open(path, 'a+');
     const { size } = await file.stat();
+    if (size + Buffer.byteLength(this.#text) >= LIMITS.logBytes) return;
     const { buffer: last } = await file.read(Buffer.alloc(1), 0, 1, Math.max(0, size - 1));
     await file.appendFile(last.toString() === '\n' ? this.#text : `\n${this.#text}`);
   }

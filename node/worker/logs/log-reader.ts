@@ -120,7 +120,7 @@ async function* readLog(
 }
 
 function hasEnded(layout: AttemptLayout): boolean {
-  const isComplete = existsSync(layout.outcome) && !existsSync(layout.openLog);
+  const isComplete = existsSync(layout.outcome) && !existsSync(layout.logOpenMarker);
   return isComplete || existsSync(layout.forgotten) || !existsSync(layout.root);
 }
 

@@ -35,7 +35,7 @@ const SETTING_PATHS = [
 ];
 /** The folders in which programs are installed without a package manager. */
 const LOCAL_FOLDERS = ['/usr/local', '/opt'];
-/** The numbers of folders and programs that are watched in each of these folders and of the sandbox paths. */
+/** How much is watched below each of these folders and of the sandbox paths. `programFolders` adds to `folders`. */
 const WATCHED = { folders: 250, programFolders: 250, programs: 5000 };
 const PROGRAM_FOLDERS: ReadonlySet<string> = new Set(['bin', 'sbin']);
 const CHECK_EVERY_MS = 10_000;
@@ -112,7 +112,7 @@ export class SystemWatch {
 }
 
 /**
- * Returns a path and its entries, the nearest folders below it, and the programs of these. A program is an entry of a
+ * Returns a path and its entries, the nearest folders below it, and the programs in those folders. A program is an entry of a
  * `bin` or `sbin`, which is watched because overwriting it does not change the time of its folder.
  */
 async function upperPaths(root: string, dataDir: string): Promise<readonly string[]> {

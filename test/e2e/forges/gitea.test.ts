@@ -77,10 +77,27 @@ describe('a repository of Gitea', { ...needs('gitea', 'sandboxes'), timeout: 240
     repo.copy.git('rm', 'slow');
     expect(await repo.verdictOf(repo.push('release', { quick: '' }))).toBe('success');
     const played = await repo.quorate(['pipeline', 'play', 'gate', id]);
-    expect(played.stdout).toContain('has begun to deploy to production');
+    expect(played.stdout).toContain('is deployed to production, or on its way');
+    expect((await repo.quorate(['pipeline', 'retry', id])).stdout).toContain('retry the job by its name');
     const retried = await repo.quorate(['pipeline', 'retry', 'deploy', id]);
     expect(retried.stderr).toContain('the commit of this deployment is outdated');
     expect(retried.stdout).toContain('| deployed');
+  });
+
+  it('lets a deployment wait for that of an older commit', async () => {
+    const deploy = { script: 'test ! -e slow || sleep 600', environment: 'production' };
+    const repo = await connectNew(cluster(), gitea, 'waits', { deploy });
+    const deploymentOf = (commit: string, state: 'running' | 'waiting') =>
+      waitUntil(`a ${state} deployment`, async () => {
+        const [pipeline] = (await repo.client.pipelines.list({ commit })).items;
+        return (pipeline && (await repo.client.jobs.list({ group: pipeline.id, state: [state] })).items[0]) ?? null;
+      });
+    const older = await deploymentOf(repo.push('release', { slow: '' }), 'running');
+    repo.copy.git('rm', 'slow');
+    const newer = repo.push('release', { quick: '' });
+    await deploymentOf(newer, 'waiting');
+    await repo.client.jobs.cancel(older.id);
+    expect(await repo.verdictOf(newer)).toBe('success');
   });
 
   it('blocks the merge of a failing change, and gives protected variables only to the protected branch', async () => {

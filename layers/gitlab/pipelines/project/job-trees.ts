@@ -82,7 +82,12 @@ export async function buildJobTrees(
   const { env, checkout } = source;
   const digests = await DigestCache.open({ env, use: 'pipeline', folder: checkout.folder, now: Date.now() });
   const parts = new Parts(cleanup, source, digests, request);
-  const own = await parts.filesOfProject();
+  const requested = requestedVariants(request.jobs, submodules);
+  // Git packs the history while this process lists the files. Both must have ended before an error starts the cleanup.
+  const listing = parts.filesOfProject();
+  const packing = requested[0] && parts.history(requested[0], available);
+  await Promise.allSettled([listing, packing]);
+  const own = await listing;
   const inner = new Map<string, readonly TreeEntry[]>();
   for (const submodule of available)
     if (!submodule.isSkipped) inner.set(submodule.path, await parts.filesOfSubmodule(submodule));
@@ -90,7 +95,7 @@ export async function buildJobTrees(
   const digestOf = await digester('sha256');
   const variants: CheckoutVariant[] = [];
   const directories: FolderTree['directories'][] = [];
-  for (const { paths, ...depths } of requestedVariants(request.jobs, submodules)) {
+  for (const { paths, ...depths } of requested) {
     const history = await parts.history(depths, available);
     const tree = buildTree([...own, ...paths.flatMap((path) => inner.get(path) ?? []), ...history], digestOf);
     variants.push({ ...depths, submodules: paths, root: formatName(tree.root) });

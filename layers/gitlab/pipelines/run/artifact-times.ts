@@ -1,15 +1,13 @@
 import type { ArtifactTime } from '../../rules/job/ci-job.ts';
-import type { PipelineJobState, PipelineState } from './pipeline-state.ts';
+import { fullName, type PipelineJobState, type PipelineState } from './pipeline-state.ts';
 
 // This module dates artifacts so that `make` does what it would do without reuse. Artifacts normally keep the whole
 // seconds of their times. A reused job "has run" at the moment of its hit.
 
 /** A job whose artifacts another one gets. Its times are in milliseconds. */
 export interface ArtifactProducer {
-  /** The place in the order of `startOrder`. */
-  readonly position: number;
-  /** What is equal for jobs that become due together: see `turnOf`. */
-  readonly turn: string;
+  /** See `depthsOf`. */
+  readonly depth: number;
   readonly submittedAt: number;
   readonly endedAt: number;
   readonly isReused: boolean;
@@ -18,39 +16,35 @@ export interface ArtifactProducer {
 }
 
 /**
- * Returns the jobs of a pipeline in an order in which they could run one by one. The jobs of a child pipeline follow
- * their trigger job. The order does not depend on how long the jobs take.
+ * Returns the depth of each job by its full name. A job is deeper than those of earlier stages, those that it needs, and
+ * the trigger job above it. So the depths order the jobs, but do not depend on how long they take.
  */
-export function startOrder({ jobs }: PipelineState): readonly PipelineJobState[] {
+export function depthsOf({ jobs }: PipelineState, above = 0): ReadonlyMap<string, number> {
   const named = new Map(jobs.map((job) => [job.planned.name, job]));
-  const order = new Set<PipelineJobState>();
-  const add = (job: PipelineJobState | undefined): void => {
-    if (job === undefined || order.has(job)) return;
-    for (const name of job.planned.needs ?? []) add(named.get(name));
-    order.add(job);
-  };
-  for (const job of jobs) add(job);
-  return [...order].flatMap((job) => [job, ...(job.child === null ? [] : startOrder(job.child))]);
-}
-
-/** Returns what is equal for the jobs of one pipeline and stage that wait for the same jobs. */
-export function turnOf({ path, planned: { stage, needs } }: PipelineJobState): string {
-  return JSON.stringify([path.slice(0, -1), stage, needs]);
+  const depths = new Map<string, number>();
+  let deepest = above;
+  for (const stage of Map.groupBy(jobs, ({ planned }) => planned.stage).values()) {
+    const ofEarlierStages = deepest;
+    const depthOf = (job: PipelineJobState): number =>
+      depths.getOrInsertComputed(fullName(job), () => {
+        const needed = (job.planned.needs ?? []).flatMap((name) => named.get(name) ?? []);
+        return 1 + Math.max(ofEarlierStages, ...needed.map(depthOf));
+      });
+    for (const job of stage) {
+      deepest = Math.max(deepest, depthOf(job));
+      if (job.child !== null) for (const [name, depth] of depthsOf(job.child, depthOf(job))) depths.set(name, depth);
+    }
+  }
+  return depths;
 }
 
 /**
  * Returns times that keep only the order of the jobs, because the script of a reusable job must contain no time. Each
- * turn gets its own second, since many programs do not compare fractions.
+ * depth gets its own second, since many programs do not compare fractions.
  */
-export function timesByPosition(producers: readonly ArtifactProducer[]): ReadonlyMap<ArtifactProducer, ArtifactTime> {
-  const sorted = producers.toSorted((a, b) => a.position - b.position);
-  const times = new Map<ArtifactProducer, ArtifactTime>();
-  let seconds = 0;
-  for (const [rank, producer] of [...sorted.entries()].toReversed()) {
-    if (producer.turn !== (sorted[rank + 1] ?? producer).turn) seconds -= 1;
-    times.set(producer, { seconds, nanoseconds: rank });
-  }
-  return times;
+export function timesByDepth(producers: readonly ArtifactProducer[]): ReadonlyMap<ArtifactProducer, ArtifactTime> {
+  const deepestFirst = [...new Set(producers.map(({ depth }) => depth))].toSorted((a, b) => b - a);
+  return new Map(producers.map((one) => [one, { kind: 'beforeStart', seconds: deepestFirst.indexOf(one.depth) }]));
 }
 
 /**
@@ -66,8 +60,8 @@ export function timesOfHits(producers: readonly ArtifactProducer[]): ReadonlyMap
     const seconds = secondOf(producer.endedAt);
     const ms = producer.endedAt % 1000;
     if (followers.some((follower) => endsJustBefore(producer, follower)))
-      times.set(producer, { seconds: seconds - 1, nanoseconds: 999_000_000 + (ms + 1) * 999 });
-    else if (producer.isReused) times.set(producer, { seconds, nanoseconds: ms * 1_000_000 + 1 });
+      times.set(producer, { kind: 'at', seconds: seconds - 1, nanoseconds: 999_000_000 + (ms + 1) * 999 });
+    else if (producer.isReused) times.set(producer, { kind: 'at', seconds, nanoseconds: ms * 1_000_000 + 1 });
   }
   return times;
 }

@@ -77,7 +77,7 @@ export function decideRetry(run: Run, given: readonly string[] | null, level: nu
   const selected = new Set(given === null ? failed : given.flatMap((name) => retryableJobs(state, name)));
   for (const { child } of selected) if (child !== null) for (const inner of allJobs(child)) selected.delete(inner);
   const jobs = [...selected];
-  const repeated = withNextGeneration(run.decisions, jobs);
+  const repeated = withNextGeneration(run.decisions, jobs, given === null ? {} : { isByName: true });
   const withResets = given === null ? withManualJobsReset(repeated, jobs) : repeated;
   const decisions = canReset ? withResets : { retried: withResets.retried, played: withResets.played };
   const names = new Set(jobs.map(fullName));
@@ -99,14 +99,18 @@ export function resetJobs(before: PipelineState, after: PipelineState): readonly
   );
 }
 
-function withNextGeneration(decisions: Decisions, jobs: readonly PipelineJobState[]): Decisions {
+function withNextGeneration(
+  decisions: Decisions,
+  jobs: readonly PipelineJobState[],
+  how: { readonly isByName?: true },
+): Decisions {
   const retried = { ...decisions.retried };
   const played = { ...decisions.played };
   for (const { path, generation, view, playedWith, resetWith } of jobs) {
     if (view === null) continue;
     const key = hashJobPath(path);
     retried[key] = (retried[key] ?? 0) + 1;
-    played[key] = { generation: generation + 1, variables: playedWith ?? resetWith ?? [] };
+    played[key] = { generation: generation + 1, variables: playedWith ?? resetWith ?? [], ...how };
   }
   return { ...decisions, retried, played };
 }

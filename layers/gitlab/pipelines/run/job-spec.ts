@@ -18,7 +18,7 @@ import { ENVIRONMENT_LABELS } from '../../rules/pipelines/deployment.ts';
 import { translateJob } from '../../rules/translate-job.ts';
 import type { PlannedJob, ScriptJob } from '../plan/plan.ts';
 import { withCredentials, withRegistryLogin } from '../variables/registry-variables.ts';
-import { type ArtifactProducer, timesByPosition, timesOfHits } from './artifact-times.ts';
+import { type ArtifactProducer, timesByDepth, timesOfHits } from './artifact-times.ts';
 import { type DeclaredInputs, declaredInputsOf, withDeclaredVariables } from './job-inputs.ts';
 import { machineForTags } from './machine-for-tags.ts';
 import { fullName } from './pipeline-state.ts';
@@ -42,6 +42,8 @@ export interface PipelineJobStart<Job extends PlannedJob = PlannedJob> {
   readonly given: GivenVariables;
   /** The ids of the jobs whose artifacts this job gets. */
   readonly artifactsFrom: readonly string[];
+  /** The ids of further jobs that must end first. */
+  readonly waitsFor?: readonly string[];
   readonly dotenv: readonly CiVariable[];
   readonly now: number;
   /** More about the jobs of `artifactsFrom`, by their ids. */
@@ -121,7 +123,7 @@ export function scriptSpec(start: PipelineJobStart<ScriptJob>, placement: Submis
       ...(hasProtectedRef(start) && { [PROTECTED_LABEL]: 'true' }),
       ...(declared !== null && refLabelOf(variables)),
     },
-    dependsOn: artifactsFrom.map((id) => ({ job: id, on: 'finished' })),
+    dependsOn: [...artifactsFrom, ...(start.waitsFor ?? [])].map((id) => ({ job: id, on: 'finished' })),
     inputs: {
       ...(settings.needsSources && { rootDigest: run.sources, ...selectionOf(declared) }),
       ...(subtree && { subtree }),
@@ -191,7 +193,7 @@ function artifactTimes(
   declared: DeclaredInputs | null,
 ): ReadonlyMap<string, ArtifactTime> {
   const all = artifactsFrom.flatMap((id) => producers.get(id) ?? []);
-  const times = declared === null ? timesOfHits(all) : timesByPosition(all);
+  const times = declared === null ? timesOfHits(all) : timesByDepth(all);
   return new Map(
     artifactsFrom.flatMap((id, index) => {
       const producer = producers.get(id);

@@ -13,8 +13,9 @@ import { InvalidConfig } from '../config/problem.ts';
 import { lookupIn, rootFor } from '../plan/job-checkout.ts';
 import type { PlannedJob, ScriptJob, TriggerJob } from '../plan/plan.ts';
 import { withRegistry } from '../variables/registry-variables.ts';
-import { type ArtifactProducer, startOrder, turnOf } from './artifact-times.ts';
+import { type ArtifactProducer, depthsOf } from './artifact-times.ts';
 import { generatorsOf, planChild } from './child-pipeline.ts';
+import { DeploymentOrder } from './deployment-order.ts';
 import { throwIfArtifactsGone, throwIfSourcesGone } from './gone-content.ts';
 import { readDotenv, readGeneratedConfig } from './job-outputs.ts';
 import {
@@ -25,7 +26,6 @@ import {
   type PipelineJobStart,
   triggerSpec,
 } from './job-spec.ts';
-import { expectNoNewerDeployment } from './outdated-deployment.ts';
 import { allPipelines, fullName, type PipelineJobState, type PipelineState } from './pipeline-state.ts';
 import { type RunRecord, storeRecord } from './record.ts';
 import type { LocalSources } from './recorded-sources.ts';
@@ -86,11 +86,9 @@ export class JobStarter {
     const { record, group } = this.#run;
     const pipelineUrl = record.clusterUrl && `${record.clusterUrl}/ui/pipelines/${group.id}`;
     const common = { run: record, job, path, generation, given, pipelineUrl };
+    const order = DeploymentOrder.of(this.#run, { planned: job, path, generation });
     try {
-      // A user who plays or retries a deployment may want to go back to its commit, and gets only a warning.
-      const isAutomatic = generation === 0 && job.when !== 'manual';
-      if (record.event !== undefined && isAutomatic && job.environment?.action === 'start')
-        await expectNoNewerDeployment(this.#run, job.environment.name);
+      const waitsFor = (await order?.predecessors()) ?? [];
       const named = new Map(pipeline.jobs.map((state) => [state.planned.name, state]));
       const foreign = job.kind === 'script' ? this.#fromOtherPipelines(job, Variables.ofJob(given, job)) : [];
       const dependencies = [...job.dependencies.flatMap((name) => named.get(name) ?? []), ...foreign];
@@ -101,12 +99,15 @@ export class JobStarter {
         ...common,
         ...inputs,
         earlierSecrets,
+        waitsFor,
         producers: producersAmong(dependencies, root),
         now: Date.now(),
       };
       if (job.kind === 'trigger') return await this.#startChild({ ...start, job }, named);
       const due = { ...start, job, run: recordFor(common.run, Variables.ofJob(given, job, inputs.dotenv)) };
       await this.#startScript({ ...due, usesDeclaredSize: declaresSize(due) && (await this.#usesDeclaredSizes()) });
+      const submitted = order && this.#run.submittedJob(path);
+      if (submitted) await order.withdrawIfOvertaken(submitted);
     } catch (error) {
       const spec = failureSpec(common, `ERROR: the job cannot start: ${reasonOf(error, common.run)}`);
       await this.#run.submit(common, spec);
@@ -260,13 +261,12 @@ function producersAmong(
   root: PipelineState,
 ): ReadonlyMap<string, ArtifactProducer> {
   const producers = new Map<string, ArtifactProducer>();
-  const order = dependencies.length === 0 ? [] : startOrder(root).map(fullName);
+  const depths = dependencies.length === 0 ? null : depthsOf(root);
   for (const job of dependencies) {
     const { view } = job;
     if (view === null || view.finalAt === null) continue;
     producers.set(view.id, {
-      position: order.indexOf(fullName(job)),
-      turn: turnOf(job),
+      depth: depths?.get(fullName(job)) ?? 0,
       submittedAt: Date.parse(view.submittedAt),
       endedAt: Date.parse(view.finalAt),
       isReused: view.reuse?.state === 'hit',

@@ -64,6 +64,8 @@ export interface Decisions {
 interface Play {
   readonly generation: number;
   readonly variables: readonly CiVariable[];
+  /** Set if a user has retried this job by its name. */
+  readonly isByName?: true;
 }
 
 export const NO_DECISIONS: Decisions = { retried: {}, played: {} };

@@ -107,6 +107,11 @@ export class StoredRun {
     }
   }
 
+  /** Returns the latest job that was submitted for this path, or null. */
+  submittedJob(path: PipelineJobState['path']): JobView | null {
+    return this.#submitted.get(hashJobPath(path))?.view ?? null;
+  }
+
   async cancelJob(id: string): Promise<void> {
     await this.client.jobs.cancel(id).catch((error: unknown) => {
       if (!(error instanceof ApiError) || error.code !== 'alreadyFinal') throw error;

@@ -98,12 +98,10 @@ export interface Cache extends KeptFiles {
   readonly unprotect: boolean;
 }
 
-/** A time before the checkout's. */
-export interface ArtifactTime {
-  /** A positive number counts from the epoch, and any other from the second of the job's start. */
-  readonly seconds: number;
-  readonly nanoseconds: number;
-}
+/** A time before the checkout's: whole seconds before the second of the job's start, or a moment since the epoch. */
+export type ArtifactTime =
+  | { readonly kind: 'beforeStart'; readonly seconds: number }
+  | { readonly kind: 'at'; readonly seconds: number; readonly nanoseconds: number };
 
 /**
  * The folders below the work folder of a job, beside the `builds` folder with its project. The names must not change,

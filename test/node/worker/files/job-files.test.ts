@@ -136,7 +136,12 @@ describe('the inputs of an attempt', () => {
     const outputsOf = [{ job: jobId(2) }, { job: jobId(3), at: 'deep' }];
     const prepared = await files.prepare(live({ rootDigest: ROOT, outputsOf }));
     const folder = join(temp.path, 'staging', `${jobId(1)}-2`);
-    expect(prepared).toEqual({ kind: 'ready', folder, hasOwner: false });
+    expect(prepared).toEqual({
+      kind: 'ready',
+      folder,
+      hasOwner: false,
+      transfers: expect.stringContaining('got its files'),
+    });
     const parts = [
       { root: parseName(ROOT), at: '' },
       { root: parseName(OTHER), at: '' },

@@ -33,9 +33,10 @@ export function logsTransfers(job: CiJob, level: number): boolean {
 export function touchInputs(job: CiJob, { project, caches }: ScriptContents): readonly string[] {
   // Caches and artifacts may have been written after the folders of this job.
   const touchCheckout = `${sharesFiles(job) ? '_make_recent' : '_date_files'} ${quote(checkoutFolder(project))} || _fail 1`;
-  const age = -Math.min(0, ...Array.from(job.dependencyTimes?.values() ?? [], ({ seconds }) => seconds));
+  const times = [...(job.dependencyTimes?.values() ?? [])];
+  const age = Math.max(0, ...times.map(({ kind, seconds }) => (kind === 'beforeStart' ? seconds : 0)));
   return [
-    ...(age > 0 ? caches.map(({ spec }) => `_outwait_cache ${spec.path} ${age}`) : []),
+    ...(age > 0 ? caches.map(({ spec }) => `_wait_for_older_cache ${spec.path} ${age}`) : []),
     ...(job.sources.kind === 'uploaded' ? [touchCheckout] : []),
     ...job.dependencies.map((folder) => dateArtifacts(folder, job.dependencyTimes?.get(folder))),
   ];
@@ -45,8 +46,9 @@ function dateArtifacts(folder: string, time: ArtifactTime | undefined): string {
   // Touch artifacts whose modification times cannot be restored, so that they do not look older than the checkout.
   if (time === undefined)
     return `[ -f ${quote(folder + ATTRIBUTES_SUFFIX)} ] && _has_programs || _make_recent ${quote(folder)}`;
-  const fraction = String(time.nanoseconds).padStart(9, '0');
-  return `_forget_times ${quote(folder)} && _date_artifacts ${quote(folder)} ${fraction} ${time.seconds} || _fail 1`;
+  const moment =
+    time.kind === 'at' ? `${String(time.nanoseconds).padStart(9, '0')} ${time.seconds}` : `0 ${-time.seconds}`;
+  return `_forget_times ${quote(folder)} && _date_artifacts ${quote(folder)} ${moment} || _fail 1`;
 }
 
 /** Returns the command that lists the files of a partial checkout, before anything is added to them. */

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { timesByPosition, timesOfHits } from '../../../../../layers/gitlab/pipelines/run/artifact-times.ts';
+import { depthsOf, timesByDepth, timesOfHits } from '../../../../../layers/gitlab/pipelines/run/artifact-times.ts';
+import type { PipelineState } from '../../../../../layers/gitlab/pipelines/run/pipeline-state.ts';
 
 const hit = (at: number) => ({
-  position: 0,
-  turn: '',
+  depth: 0,
   submittedAt: at - 5,
   endedAt: at,
   isReused: true,
@@ -21,7 +21,7 @@ it.each([
   // The artifacts of a job that has run are from any whole second between its submission and its end.
   const ranges = producers.map((producer) => {
     const time = times.get(producer);
-    const given = time && time.seconds * 1e9 + time.nanoseconds;
+    const given = time?.kind === 'at' ? time.seconds * 1e9 + time.nanoseconds : undefined;
     const [from, to] = [producer.submittedAt, producer.endedAt].map((ms) => given ?? Math.floor(ms / 1000) * 1e9);
     return { from: from!, to: to! };
   });
@@ -32,12 +32,23 @@ it('leaves the times of a pipeline without hits', () => {
   expect(timesOfHits([ran(8000, 10_050), ran(10_130, 12_000)]).size).toBe(0);
 });
 
-it('gives each turn its own second, and none to the jobs that run beside others', () => {
-  const producers = ['build', 'build', 'generate', 'pack', 'pack'].map((turn, position) => ({
+it('gives each depth its own second, and jobs that can run together the same one', () => {
+  const job = (name: string, stage: string, needs: string[] | null = null, child: object | null = null) => ({
+    path: name.split('>'),
+    planned: { name, stage, needs },
+    child,
+  });
+  const jobs = [
+    job('link a', 'build', ['compile a']),
+    job('compile a', 'build'),
+    job('compile b', 'build'),
+    job('link b', 'build', ['compile b']),
+    job('pack', 'test', [], { jobs: [job('pack>sign', 'test')] }),
+  ];
+  const depths = depthsOf({ jobs } as unknown as PipelineState);
+  const producers = ['compile a', 'compile b', 'link a', 'link b', 'pack > sign'].map((name) => ({
     ...hit(0),
-    turn,
-    position,
+    depth: depths.get(name)!,
   }));
-  const times = timesByPosition(producers.toReversed());
-  expect(producers.map((producer) => times.get(producer)!.seconds)).toEqual([-2, -2, -1, 0, 0]);
+  expect([...timesByDepth(producers).values()].map(({ seconds }) => seconds)).toEqual([2, 2, 1, 1, 0]);
 });
