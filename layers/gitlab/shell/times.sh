@@ -43,21 +43,21 @@ _date_files() {
 _wait_for_older_cache() {
   _reference=$_files/.artifact-time
   {
-    _time=$(date -r "$GITLAB_ENV" +%s) && touch -d "@$((_time - $2))" "$_reference" &&
-      [ "$(find "$1" -type f -newer "$_reference" | head -n 1)" ]
+    _time=$(date -r "$GITLAB_ENV" +%s) && touch -d "@$((_time - $2 - 1))" "$_reference" &&
+      [ "$(cd "$1" && find . ! -name . ! -type l -newer "$_reference" | head -n 1)" ]
   } 2>/dev/null || return 0
+  echo "Waiting $(($2 + 1))s, so that the artifacts are newer than the cache"
   sleep $(($2 + 1)) && touch "$GITLAB_ENV"
 }
 
-# `_date_artifacts FOLDER NANOSECONDS SECONDS` gives all artifacts of a job one time, at the latest in the second of
-# this job's start, from which SECONDS counts unless it is positive. They must be older than the checkout, and newer
-# than the caches of earlier pipelines.
+# `_date_artifacts FOLDER SECONDS` gives all artifacts of a job one time, at the latest the second of this job's start,
+# from which a negative number counts. They must be older than the checkout, and newer than earlier caches.
 _date_artifacts() {
   [ -d "$1" ] && command -v touch >/dev/null || return 0
   _reference=$_files/.artifact-time
   {
-    _time=$(date -r "$GITLAB_ENV" +%s) && _time=$(($3 <= 0 ? _time + $3 : $3 < _time ? $3 : _time)) &&
-      { touch -d "@$_time.$2" "$_reference" || touch -d "@$_time" "$_reference"; }
+    _time=$(date -r "$GITLAB_ENV" +%s) && _time=$(($2 < 0 ? _time + $2 : $2 < _time ? $2 : _time)) &&
+      touch -d "@$_time" "$_reference"
   } 2>/dev/null || _reference=$GITLAB_ENV
   _for_tree "$1" 'exec touch -c -r "$0" "$@"' "$_reference"
 }

@@ -38,6 +38,9 @@ const LOCAL_FOLDERS = ['/usr/local', '/opt'];
 /** How much is watched below each of these folders and of the sandbox paths. `programFolders` adds to `folders`. */
 const WATCHED = { folders: 250, programFolders: 250, programs: 5000 };
 const PROGRAM_FOLDERS: ReadonlySet<string> = new Set(['bin', 'sbin']);
+const EXECUTABLE = 0o111;
+/** Reproducible builds give all files one time before this, which therefore shows no change. */
+const FIXED_TIMES_END_MS = Date.UTC(2001, 0, 1);
 const CHECK_EVERY_MS = 10_000;
 const IDENTITY_DIGITS = 16;
 
@@ -105,37 +108,39 @@ export class SystemWatch {
       if (found === null) continue;
       // The path may have been removed meanwhile, which the next check notices.
       const target = await realpath(path).catch(() => path);
-      lines.push(`${path} ${target} ${found.mode} ${found.mtimeMs} ${found.isFile() ? found.size : ''}`);
+      // The ctime differs between machines, so it counts only where neither the mtime nor a link names the version.
+      const time = found.mtimeMs < FIXED_TIMES_END_MS && target === path ? found.ctimeMs : found.mtimeMs;
+      lines.push(`${path} ${target} ${found.mode} ${time} ${found.isFile() ? found.size : ''}`);
     }
     return hash('sha256', lines.join('\n')).slice(0, IDENTITY_DIGITS);
   }
 }
 
 /**
- * Returns a path and its entries, the nearest folders below it, and the programs in those folders. A program is an entry of a
- * `bin` or `sbin`, which is watched because overwriting it does not change the time of its folder.
+ * Returns a path, the nearest folders below it, and the programs in those folders. Programs are watched because
+ * overwriting one does not change the time of its folder.
  */
 async function upperPaths(root: string, dataDir: string): Promise<readonly string[]> {
   const folders = [root];
   const programs: string[] = [];
   // The loop also visits the folders that it adds.
   for (const folder of folders) {
-    const entries = await entriesOf(folder, dataDir);
+    // A file has no entries, and neither has a folder that sandboxes cannot read.
+    const entries = await readdir(folder, { withFileTypes: true }).catch(() => []);
     const hasPrograms = folder === root || PROGRAM_FOLDERS.has(basename(folder));
-    for (const { path, isFolder } of entries) {
-      const limit = WATCHED.folders + (PROGRAM_FOLDERS.has(basename(path)) ? WATCHED.programFolders : 0);
-      if (isFolder && folders.length < limit) folders.push(path);
-      else if (hasPrograms && programs.length < WATCHED.programs) programs.push(path);
+    for (const entry of entries.toSorted((a, b) => compareText(a.name, b.name))) {
+      const path = join(folder, entry.name);
+      const isForPrograms = PROGRAM_FOLDERS.has(entry.name);
+      if (entry.isDirectory() || (isForPrograms && entry.isSymbolicLink())) {
+        const limit = WATCHED.folders + (isForPrograms ? WATCHED.programFolders : 0);
+        if (path !== dataDir && folders.length < limit) folders.push(path);
+      } else if (programs.length < WATCHED.programs && (hasPrograms || (await isExecutable(path)))) programs.push(path);
     }
   }
   return [...folders, ...programs];
 }
 
-async function entriesOf(folder: string, dataDir: string): Promise<readonly { path: string; isFolder: boolean }[]> {
-  // A file has no entries, and neither has a folder that sandboxes cannot read.
-  const entries = await readdir(folder, { withFileTypes: true }).catch(() => []);
-  return entries
-    .map((entry) => ({ path: join(folder, entry.name), isFolder: entry.isDirectory() }))
-    .filter(({ path }) => path !== dataDir)
-    .toSorted((a, b) => compareText(a.path, b.path));
+async function isExecutable(path: string): Promise<boolean> {
+  const found = await stat(path).catch(() => null);
+  return found !== null && found.isFile() && (found.mode & EXECUTABLE) !== 0;
 }

@@ -263,7 +263,12 @@ describe('reuse', needs('sandboxes'), () => {
 
   it('dates the artifacts of stages whole seconds apart, and after the cache of the last pipeline', async () => {
     const { pipeline } = await team();
-    const producer = (stage: string) => ({ stage, script: `cat a > ${stage}`, artifacts: { paths: [stage] } });
+    const producer = (stage: string) => ({
+      stage,
+      variables: { QUORATE_INPUTS: 'b' },
+      script: `cat b > ${stage}`,
+      artifacts: { paths: [stage] },
+    });
     const isNewer = (one: string, other: string) => `test "$(date -r ${one} +%s)" -gt "$(date -r ${other} +%s)"`;
     const stages = ['one', 'two', 'three', 'four', 'five', 'six'];
     const use = {
@@ -271,18 +276,20 @@ describe('reuse', needs('sandboxes'), () => {
       variables: { QUORATE_INPUTS: 'a' },
       cache: { key: '$CI_JOB_NAME', paths: ['made'] },
       script: [
+        isNewer('a', 'six'),
         isNewer('two', 'one'),
         isNewer('six', 'five'),
         `test ! -e made || ${isNewer('one', 'made')}`,
         'date > made',
       ],
     };
+    const plain = { stage: 'use', script: [isNewer('a', 'six'), isNewer('six', 'five'), isNewer('two', 'one')] };
     const producers = Object.fromEntries(stages.map((stage) => [stage, producer(stage)]));
-    const config = JSON.stringify({ stages: [...stages, 'use'], ...producers, use });
-    const { path, write } = await projectFolder({ '.gitlab-ci.yml': config, a: '1' });
-    await pipeline(path);
+    const config = JSON.stringify({ stages: [...stages, 'use'], ...producers, use, plain });
+    const { path, write } = await projectFolder({ '.gitlab-ci.yml': config, a: '1', b: '1' });
+    await pipeline(path, '--job', 'use');
     write({ a: '2' });
-    expect((await pipeline(path)).ran).toContain('use');
+    expect((await pipeline(path)).ran).toEqual(['use', 'plain']);
   });
 
   it('runs the jobs that share a cache', async () => {

@@ -29,6 +29,13 @@ it('names the caches and artifacts of a job in its log, as the guide shows', asy
   expectShownOutput('docs/guides/pipelines.md', 'Caches and artifacts in the log', await run());
 });
 
+it('adds no lines to a log in which a pattern finds the coverage', async () => {
+  const build = { script: 'echo 81.5 | tee result', artifacts: { paths: ['result'] }, coverage: '/[\\d.]+/' };
+  const { path } = await projectFolder({ '.gitlab-ci.yml': JSON.stringify({ build }) });
+  const { stdout } = await quorate('pipeline', 'run', '-C', path, '--json');
+  expect(JSON.parse(stdout).pipeline.jobs).toMatchObject([{ coverage: 81.5 }]);
+});
+
 it('gives followers and later readers the same lines, and only to a job that asks', async () => {
   const client = await cluster().client(...cluster().nodes);
   const run = async (script: string, key: string, some: Partial<JobSpec> = { logTransfers: true }) => {

@@ -1,14 +1,14 @@
 import type { ArtifactTime } from '../../rules/job/ci-job.ts';
 import { fullName, type PipelineJobState, type PipelineState } from './pipeline-state.ts';
 
-// This module dates artifacts so that `make` does what it would do without reuse. Artifacts normally keep the whole
-// seconds of their times. A reused job "has run" at the moment of its hit.
+// This module dates artifacts so that `make` or rsync does what it would do without reuse. Many programs compare only
+// whole seconds, so the artifacts of jobs that follow each other, and the checkout, are each in their own second.
+// A reused job "has run" at the moment of its hit.
 
-/** A job whose artifacts another one gets. Its times are in milliseconds. */
+/** A job whose artifacts another one gets. Its time is in milliseconds. */
 export interface ArtifactProducer {
   /** See `depthsOf`. */
   readonly depth: number;
-  readonly submittedAt: number;
   readonly endedAt: number;
   readonly isReused: boolean;
   /** Whether it has listed the modes of its artifacts apart from their times, as it does from level 6. */
@@ -39,39 +39,25 @@ export function depthsOf({ jobs }: PipelineState, above = 0): ReadonlyMap<string
 }
 
 /**
- * Returns times that keep only the order of the jobs, because the script of a reusable job must contain no time. Each
- * depth gets its own second, since many programs do not compare fractions.
+ * Returns times that keep only the order of the jobs, because the script of a reusable job must contain no time.
  */
 export function timesByDepth(producers: readonly ArtifactProducer[]): ReadonlyMap<ArtifactProducer, ArtifactTime> {
   const deepestFirst = [...new Set(producers.map(({ depth }) => depth))].toSorted((a, b) => b - a);
-  return new Map(producers.map((one) => [one, { kind: 'beforeStart', seconds: deepestFirst.indexOf(one.depth) }]));
+  return new Map(producers.map((one) => [one, { kind: 'beforeStart', seconds: 1 + deepestFirst.indexOf(one.depth) }]));
+}
+
+/** Returns the times of the artifacts of reused jobs. The others keep their own. */
+export function timesOfHits(producers: readonly ArtifactProducer[]): ReadonlyMap<ArtifactProducer, ArtifactTime> {
+  const hits = producers.filter(({ isReused }) => isReused);
+  return new Map(hits.map((hit) => [hit, { kind: 'at', seconds: Math.floor(hit.endedAt / 1000) }]));
 }
 
 /**
- * Returns the times of the artifacts that do not keep their own. A job that runs after a hit can write its artifacts in
- * the same second, and their times are rounded down. All jobs that have ended in that second before it are therefore
- * dated in the last millisecond of the previous second, in their order.
+ * Returns the earliest start of a job, in milliseconds, at which no hit shares its second with a job before or after it.
+ * @param ended the jobs that have ended with artifacts
+ * @param mayBeHit whether the job has artifacts and asks for reuse
  */
-export function timesOfHits(producers: readonly ArtifactProducer[]): ReadonlyMap<ArtifactProducer, ArtifactTime> {
-  const hits = producers.filter(({ isReused }) => isReused);
-  const followers = producers.filter((one) => !one.isReused && hits.some((hit) => endsJustBefore(hit, one)));
-  const times = new Map<ArtifactProducer, ArtifactTime>();
-  for (const producer of producers) {
-    const seconds = secondOf(producer.endedAt);
-    const ms = producer.endedAt % 1000;
-    if (followers.some((follower) => endsJustBefore(producer, follower)))
-      times.set(producer, { kind: 'at', seconds: seconds - 1, nanoseconds: 999_000_000 + (ms + 1) * 999 });
-    else if (producer.isReused) times.set(producer, { kind: 'at', seconds, nanoseconds: ms * 1_000_000 + 1 });
-  }
-  return times;
-}
-
-/** Returns whether a job has ended before the submission of another one, but in the same second. */
-function endsJustBefore(earlier: ArtifactProducer, later: ArtifactProducer): boolean {
-  if (earlier === later) return false;
-  return earlier.endedAt <= later.submittedAt && secondOf(earlier.endedAt) === secondOf(later.submittedAt);
-}
-
-function secondOf(ms: number): number {
-  return Math.floor(ms / 1000);
+export function earliestStart(ended: readonly ArtifactProducer[], mayBeHit: boolean): number {
+  const relevant = ended.filter(({ isReused }) => isReused || mayBeHit);
+  return Math.max(0, ...relevant.map(({ endedAt }) => (Math.floor(endedAt / 1000) + 1) * 1000));
 }

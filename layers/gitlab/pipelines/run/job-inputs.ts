@@ -152,6 +152,9 @@ export function withDeclaredVariables(job: CiJob, { listedVariables, withheldVar
   const offered = job.variables.filter(({ key }) => !SETTINGS.has(key) && !withheldVariables.has(key));
   const isOnRequest = (variable: CiVariable): boolean => variable.private === true || OF_EVENT.test(variable.key);
   const named = new Set([...listedVariables, ...textsOf(job).flatMap(wordsIn)]);
+  // The key of a cache can have a private variable only if the job has that. The others would prevent hits.
+  const inKeys = new Set(job.caches.flatMap(({ key, fallbackKeys }) => [key, ...fallbackKeys].flatMap(wordsIn)));
+  for (const variable of offered) if (variable.private && inKeys.has(variable.key)) named.add(variable.key);
   const given = new Set(offered.filter((variable) => !isOnRequest(variable) || named.has(variable.key)));
   const byKey = new Map(offered.map((variable) => [variable.key, variable]));
   // A value can name a variable too, as for `${!NAME}`. The loop also visits what it adds.

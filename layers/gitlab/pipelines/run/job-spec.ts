@@ -18,7 +18,7 @@ import { ENVIRONMENT_LABELS } from '../../rules/pipelines/deployment.ts';
 import { translateJob } from '../../rules/translate-job.ts';
 import type { PlannedJob, ScriptJob } from '../plan/plan.ts';
 import { withCredentials, withRegistryLogin } from '../variables/registry-variables.ts';
-import { type ArtifactProducer, timesByDepth, timesOfHits } from './artifact-times.ts';
+import { type ArtifactProducer, earliestStart, timesByDepth, timesOfHits } from './artifact-times.ts';
 import { type DeclaredInputs, declaredInputsOf, withDeclaredVariables } from './job-inputs.ts';
 import { machineForTags } from './machine-for-tags.ts';
 import { fullName } from './pipeline-state.ts';
@@ -46,7 +46,7 @@ export interface PipelineJobStart<Job extends PlannedJob = PlannedJob> {
   readonly waitsFor?: readonly string[];
   readonly dotenv: readonly CiVariable[];
   readonly now: number;
-  /** More about the jobs of `artifactsFrom`, by their ids. */
+  /** The jobs that have ended with artifacts, including those of `artifactsFrom`, by their ids. */
   readonly producers?: ReadonlyMap<string, ArtifactProducer>;
   /** The secrets of the jobs whose artifacts or dotenv variables it gets. */
   readonly earlierSecrets?: ReadonlySet<string>;
@@ -112,7 +112,7 @@ export function scriptSpec(start: PipelineJobStart<ScriptJob>, placement: Submis
   const common = commonFields(start);
   return {
     ...common,
-    ...waitingFields(start),
+    ...waitingFields(start, startForArtifacts(start, declared)),
     ...spec,
     resources: machine.hasGpu ? { ...resources, gpu: resources?.gpu || 1 } : resources,
     ...(limits && { limits }),
@@ -203,6 +203,16 @@ function artifactTimes(
   );
 }
 
+/** Returns the earliest start of a job that keeps the times of artifacts in order, in milliseconds. */
+function startForArtifacts(
+  { job, artifactsFrom, producers }: PipelineJobStart<ScriptJob>,
+  declared: DeclaredInputs | null,
+): number {
+  // A job that lists its inputs gives other times to the artifacts that it gets.
+  const usesTimes = job.artifacts !== null || (declared === null && artifactsFrom.length > 0);
+  return usesTimes ? earliestStart([...(producers?.values() ?? [])], declared !== null) : 0;
+}
+
 function outputsRetentionOf({ artifactsTtlMs = Infinity }: ScriptJob): Pick<JobSpec, 'outputsRetention'> {
   return artifactsTtlMs < LIMITS.pipelineTtlMs ? { outputsRetention: `${Math.ceil(artifactsTtlMs / 1000)}s` } : {};
 }
@@ -243,6 +253,8 @@ function ciJobOf(start: PipelineJobStart<ScriptJob>): CiJob {
     machine: template.isolation === 'sandbox' ? 'isolated' : 'shared',
     timeoutMs: job.timeoutMs ?? DEFAULT_TIMEOUT_MS,
     usesDeclaredSize: start.usesDeclaredSize,
+    // The pattern of `coverage` could match the numbers in those lines.
+    mayLogTransfers: job.coverage === null,
     warnings: [],
   };
 }
@@ -308,10 +320,14 @@ function environmentLabels({ environment }: PlannedJob): JobSpec['labels'] {
   };
 }
 
-function waitingFields({ job, given, now }: PipelineJobStart): Pick<JobSpec, 'notBefore' | 'resourceGroup'> {
+function waitingFields(
+  { job, given, now }: PipelineJobStart,
+  earliest = 0,
+): Pick<JobSpec, 'notBefore' | 'resourceGroup'> {
   const group = `${new Variables(given.predefined).expand('$CI_PROJECT_PATH')}/${job.resourceGroup}`;
+  const startAt = Math.max(now + job.startInMs, earliest);
   return {
-    ...(job.startInMs > 0 && { notBefore: new Date(now + job.startInMs).toISOString() }),
+    ...(startAt > now && { notBefore: new Date(startAt).toISOString() }),
     ...(job.resourceGroup !== null && { resourceGroup: identifier.safeParse(group).data ?? hash('sha256', group) }),
   };
 }

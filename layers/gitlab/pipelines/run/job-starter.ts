@@ -100,7 +100,7 @@ export class JobStarter {
         ...inputs,
         earlierSecrets,
         waitsFor,
-        producers: producersAmong(dependencies, root),
+        producers: producersAmong([...pipeline.jobs, ...foreign], root),
         now: Date.now(),
       };
       if (job.kind === 'trigger') return await this.#startChild({ ...start, job }, named);
@@ -256,18 +256,16 @@ function dependenciesOfTriggers({ jobs }: PipelineState, [name, ...below]: reado
   return [...own, ...dependenciesOfTriggers(trigger.child, below)];
 }
 
-function producersAmong(
-  dependencies: readonly PipelineJobState[],
-  root: PipelineState,
-): ReadonlyMap<string, ArtifactProducer> {
+/** Returns those of the jobs that have ended and have artifacts, by their ids. */
+function producersAmong(jobs: readonly PipelineJobState[], root: PipelineState): ReadonlyMap<string, ArtifactProducer> {
   const producers = new Map<string, ArtifactProducer>();
-  const depths = dependencies.length === 0 ? null : depthsOf(root);
-  for (const job of dependencies) {
-    const { view } = job;
-    if (view === null || view.finalAt === null) continue;
+  let depths: ReadonlyMap<string, number> | undefined;
+  for (const job of jobs) {
+    const { view, planned } = job;
+    if (planned.kind !== 'script' || planned.artifacts === null || view === null || view.finalAt === null) continue;
+    depths ??= depthsOf(root);
     producers.set(view.id, {
-      depth: depths?.get(fullName(job)) ?? 0,
-      submittedAt: Date.parse(view.submittedAt),
+      depth: depths.get(fullName(job)) ?? 0,
       endedAt: Date.parse(view.finalAt),
       isReused: view.reuse?.state === 'hit',
       listsModes: view.spec.outputs?.includes(FOLDERS.modes) === true,

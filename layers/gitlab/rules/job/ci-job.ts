@@ -25,6 +25,8 @@ export interface CiJob {
   readonly dependencies: readonly string[];
   /** The time for the artifacts in some folders of `dependencies`, which replaces their own times. */
   readonly dependencyTimes?: ReadonlyMap<string, ArtifactTime>;
+  /** Whether the log may get lines about caches and artifacts, because nothing searches it for the coverage. */
+  readonly mayLogTransfers?: boolean;
   /** Set if the job gets only the files that it lists. */
   readonly listsInputs?: true;
   /** The files to keep, by the folder of the job's outputs that gets them. */
@@ -98,10 +100,11 @@ export interface Cache extends KeptFiles {
   readonly unprotect: boolean;
 }
 
-/** A time before the checkout's: whole seconds before the second of the job's start, or a moment since the epoch. */
-export type ArtifactTime =
-  | { readonly kind: 'beforeStart'; readonly seconds: number }
-  | { readonly kind: 'at'; readonly seconds: number; readonly nanoseconds: number };
+/** A time before the checkout's, in whole seconds before the job's start or since the epoch. */
+export interface ArtifactTime {
+  readonly kind: 'beforeStart' | 'at';
+  readonly seconds: number;
+}
 
 /**
  * The folders below the work folder of a job, beside the `builds` folder with its project. The names must not change,

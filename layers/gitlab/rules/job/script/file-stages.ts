@@ -26,7 +26,7 @@ export function sharesFiles({ caches, dependencies, artifacts }: CiJob): boolean
 
 /** Returns whether the log of a job names the caches and artifacts that it gets and stores. */
 export function logsTransfers(job: CiJob, level: number): boolean {
-  return sharesFiles(job) && levelHas(level, 'spec.logTransfers');
+  return job.mayLogTransfers === true && sharesFiles(job) && levelHas(level, 'spec.logTransfers');
 }
 
 /** Returns the commands that give the inputs the time of the job's start, as a clone does. */
@@ -46,9 +46,8 @@ function dateArtifacts(folder: string, time: ArtifactTime | undefined): string {
   // Touch artifacts whose modification times cannot be restored, so that they do not look older than the checkout.
   if (time === undefined)
     return `[ -f ${quote(folder + ATTRIBUTES_SUFFIX)} ] && _has_programs || _make_recent ${quote(folder)}`;
-  const moment =
-    time.kind === 'at' ? `${String(time.nanoseconds).padStart(9, '0')} ${time.seconds}` : `0 ${-time.seconds}`;
-  return `_forget_times ${quote(folder)} && _date_artifacts ${quote(folder)} ${moment} || _fail 1`;
+  const seconds = time.kind === 'at' ? time.seconds : -time.seconds;
+  return `_forget_times ${quote(folder)} && _date_artifacts ${quote(folder)} ${seconds} || _fail 1`;
 }
 
 /** Returns the command that lists the files of a partial checkout, before anything is added to them. */
