@@ -1,5 +1,6 @@
 import { type Feature, FEATURES, levelNeededFor, type UsedFeatures } from '../base/features.ts';
 import { isClusterOnly } from '../content/images/image-name.ts';
+import { isDebugCopy } from './debug-copy.ts';
 import { asksForStartTime } from './input-time.ts';
 import { imagesOf, isPrivileged, SHM_SIZE, wantsOwnAddress } from './isolation.ts';
 import { REPOSITORY_EVENT_VARIABLE } from './ref-trust.ts';
@@ -52,7 +53,9 @@ const OPTIONAL_FOR_MACHINES: ReadonlySet<Feature | false> = new Set([
 
 /** Returns the level that a worker or a runner process must support to run this job. */
 export function machineLevelFor(spec: JobSpec): number {
-  const preparesEvent = spec.env?.[REPOSITORY_EVENT_VARIABLE] !== undefined;
-  const used = featuresOfSpec(spec).filter((feature) => !OPTIONAL_FOR_MACHINES.has(feature));
-  return levelNeededFor(preparesEvent ? [...used, 'repositories'] : used);
+  return levelNeededFor([
+    ...featuresOfSpec(spec).filter((feature) => !OPTIONAL_FOR_MACHINES.has(feature)),
+    spec.env?.[REPOSITORY_EVENT_VARIABLE] !== undefined && 'repositories',
+    isDebugCopy(spec) && 'debugCopies',
+  ]);
 }

@@ -4,11 +4,7 @@ import { shellCode } from '../../../src/base/shell-code.ts';
 
 // A held job only reserves resources on a machine for the commands of a client, and ends when that client is gone.
 
-/**
- * Sets the path of the pipe through which the job learns whether its command still runs, and how it ended. The path
- * contains the job's id, because jobs may share TMPDIR.
- */
-const PIPE = 'pipe="${TMPDIR:-/tmp}/quorate-$QUORATE_JOB_ID"';
+const PIPE = shellCode(readFileSync(new URL('./find-pipe.sh', import.meta.url), 'utf8'));
 const HELD_JOB = shellCode(readFileSync(new URL('./held-job.sh', import.meta.url), 'utf8'));
 const KEEP_ALIVE = shellCode(readFileSync(new URL('./keep-alive.sh', import.meta.url), 'utf8'));
 
@@ -27,7 +23,7 @@ export function heldJobSpec(spec: Omit<JobSpec, 'command'>): JobSpec {
   return { retry: 'never', ...spec, ...image, command: ['sh', '-c', heldJobScript()] };
 }
 
-/** @param first commands that run before a client can attach, and may use `$pipe` */
+/** @param first commands that run before a client can attach, and may use `$quorate_pipe` */
 export function heldJobScript(...first: readonly string[]): string {
   return [PIPE, ...first, HELD_JOB].join('\n');
 }

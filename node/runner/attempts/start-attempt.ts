@@ -1,5 +1,6 @@
 import { Rejection } from '../../../src/base/errors.ts';
 import { USUAL_LIMITS } from '../../../src/jobs/attempt-limits.ts';
+import { isDebugCopy } from '../../../src/jobs/debug-copy.ts';
 import { demandFromSpec } from '../../../src/jobs/demand.ts';
 import type { AttemptEnd } from '../../../src/jobs/job.ts';
 import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
@@ -259,7 +260,8 @@ function createEntrance(acquired: Acquired, process: JobProcess): Entrance | nul
     processes,
     tmp: layout.tmp,
     owner,
-    output,
+    // Every reader of the project would otherwise see what a user types and looks at while debugging.
+    output: isDebugCopy(assignment.spec) ? null : output,
     ending: () => process.ending(),
     enter: (wanted) => enter(wanted, pid),
     createPorts:

@@ -39,7 +39,8 @@ export interface Entrance {
   readonly tmp: string;
   /** The job's user, who must own the streams to reopen them. It is undefined if that is the user of this process. */
   readonly owner: StreamOwner | undefined;
-  readonly output: Pick<AttemptOutputPipes, 'join'>;
+  /** The log that gets the output of a process with the role `job`, or null if only its client may see that. */
+  readonly output: Pick<AttemptOutputPipes, 'join'> | null;
   readonly ending: ExecProcessDependencies['jobEnding'];
   enter(wanted: EnteringProcess): ExecPreparation;
   /** Creates the access to the job's ports. It is absent where clients cannot connect to them. */
@@ -170,7 +171,7 @@ export class ExecProcesses {
     const done = (): void => this.#remove(key, entrance.project, started);
     const { processes, output, ending: jobEnding } = entrance;
     const { graceMs, signalOrder } = this.#options;
-    const joinLog = role === 'job' ? () => output.join() : null;
+    const joinLog = role === 'job' && output !== null ? () => output.join() : null;
     const start = startExec(
       { launcher, processes, streams, client, joinLog, jobEnding, graceMs, signalOrder, done },
       request,

@@ -25,6 +25,7 @@ import type { JobCaches } from './job-caches.ts';
 import { KeptInputs, type LoanEnd, type LoanPlan } from './kept-inputs.ts';
 import { TransferLog } from './transfer-log.ts';
 import { detachCaches, overlayOf } from './earlier-overlays.ts';
+import { isDebugCopy } from '../../../src/jobs/debug-copy.ts';
 import { expectInside } from '../../../src/jobs/files.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import {
@@ -204,10 +205,10 @@ export class JobFiles {
         ...(isolation === 'isolated' && { isIsolated: true }),
         ...digestFunctionOf(spec),
       };
-      // A user who cancels a job waits for its end, not for its outputs.
-      kept = await (end.outcome === 'cancelled' || cancel !== null
-        ? this.#keep(places, 0)
-        : this.#keepWithCopies({ job, attempt }, places));
+      // A copy for debugging stores nothing. A user who cancels a job waits for its end, not for its outputs.
+      if (isDebugCopy(spec)) kept = null;
+      else if (end.outcome === 'cancelled' || cancel !== null) kept = await this.#keep(places, 0);
+      else kept = await this.#keepWithCopies({ job, attempt }, places);
     } catch (error) {
       this.#dependencies.logger.warn({ err: error, job, attempt }, 'the outputs of a job could not be kept');
       const runner = !levelHas(this.#dependencies.level(), 'pausedRunners') ? 'staysActive' : 'mayBePaused';

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { readdir, realpath, stat } from 'node:fs/promises';
+import { lstat, readdir, realpath, stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { compareText } from '../../../src/base/text.ts';
 import { every, type Repeating } from '../../platform/every.ts';
@@ -104,12 +104,14 @@ export class SystemWatch {
     const lines = [JSON.stringify([variables, jobUser, process.env['PATH']])];
     for (const path of this.#paths) {
       // A path that cannot be read is absent for sandboxes too.
-      const found = await stat(path).catch(() => null);
+      const own = await lstat(path).catch(() => null);
+      const isLink = own?.isSymbolicLink() === true;
+      const found = isLink ? await stat(path).catch(() => null) : own;
       if (found === null) continue;
       // The path may have been removed meanwhile, which the next check notices.
-      const target = await realpath(path).catch(() => path);
+      const target = isLink ? await realpath(path).catch(() => path) : path;
       // The ctime differs between machines, so it counts only where neither the mtime nor a link names the version.
-      const time = found.mtimeMs < FIXED_TIMES_END_MS && target === path ? found.ctimeMs : found.mtimeMs;
+      const time = found.mtimeMs < FIXED_TIMES_END_MS && !isLink ? found.ctimeMs : found.mtimeMs;
       lines.push(`${path} ${target} ${found.mode} ${time} ${found.isFile() ? found.size : ''}`);
     }
     return hash('sha256', lines.join('\n')).slice(0, IDENTITY_DIGITS);

@@ -73,6 +73,29 @@ describe('the copy of a job', needs('sandboxes'), () => {
     expect(code).toBe(0);
   });
 
+  it('keeps the shell out of its log, and stores no outputs', async () => {
+    const id = await finished({ command: ['sh', '-c', 'echo 1 >$QUORATE_OUTPUTS/file; exit 1'] });
+    expect((await debug(id, 'echo typed')).stdout).toContain('typed');
+    const [copy] = await copiesOf(id);
+    expect(await cluster().node(0).api.logs(copy!.id)).toBe('');
+    expect((await client.jobs.get(id)).attempts[0]!.outputs).toBeTruthy();
+    expect(copy!.attempts[0]!.outputs).toBeFalsy();
+  });
+
+  it.each<[string, Record<string, string>]>([
+    ['echo "$TMPDIR"', { TMPDIR: '/absent' }],
+    ['echo "${PATH%%:/quorate*}"', { PATH: '/opt/tools' }],
+    ['echo gone; rm -rf "$TMPDIR"/* "$TMPDIR"/.quorate*', {}],
+    ['echo ended; trap "exit 3" TERM; kill 0', {}],
+    ['printenv discovery.type pipe', { 'discovery.type': 'single', pipe: 'own' }],
+  ])('prints the same, and opens the shell, after %s', async (script, variables) => {
+    const id = await finished({ command: ['/bin/bash', '-c', `${script}; exit 3`], env: variables });
+    const original = await cluster().node(0).api.logs(id);
+    const { code, stdout } = await debug(id, 'echo inside');
+    expect(stdout.replace(/^quorate: .*\n/m, '')).toBe(`${original}inside\n`);
+    expect(code).toBe(3);
+  });
+
   it('has no identity, submits no jobs, and writes no cache', async () => {
     const caches = [{ key: 'kept', path: 'kept', on: 'finished' }] as const;
     const id = await finished({

@@ -1,9 +1,11 @@
 import { shortText } from '../../../../src/base/fields.ts';
+import { ENVIRONMENT_LABEL } from '../../../../src/jobs/debug-copy.ts';
 import type { ReceivedJob } from './received-job.ts';
 import type { ServerVariables } from './server-variables.ts';
 
 /**
  * Returns the labels from which the console shows a job's commit, and links to the commit and the job at its server.
+ * With the label of its environment, `quorate debug` asks before it repeats a deployment.
  */
 export function commitLabels(job: ReceivedJob, values: Pick<ServerVariables, 'isPrivate'>): Record<string, string> {
   // Take the first match: if a pipeline overrides a variable, the server's own value comes before the override.
@@ -15,6 +17,7 @@ export function commitLabels(job: ReceivedJob, values: Pick<ServerVariables, 'is
     'gitlab.project': valueOf('CI_PROJECT_URL'),
     'gitlab.commit': job.git_info?.sha ?? '',
     'gitlab.author': valueOf('CI_COMMIT_AUTHOR'),
+    [ENVIRONMENT_LABEL]: valueOf('CI_ENVIRONMENT_NAME'),
   };
   // A value that is not valid in a label is left out, so that it cannot fail the job. So is a private value.
   const isUsable = (value: string): boolean =>

@@ -5,11 +5,13 @@ import { fullName, type PipelineJobState, type PipelineState } from './pipeline-
 // whole seconds, so the artifacts of jobs that follow each other, and the checkout, are each in their own second.
 // A reused job "has run" at the moment of its hit.
 
-/** A job whose artifacts another one gets. Its time is in milliseconds. */
+/** A job whose artifacts another one gets. Its times are in milliseconds. */
 export interface ArtifactProducer {
   /** See `depthsOf`. */
   readonly depth: number;
+  readonly submittedAt: number;
   readonly endedAt: number;
+  readonly isRetried: boolean;
   readonly isReused: boolean;
   /** Whether it has listed the modes of its artifacts apart from their times, as it does from level 6. */
   readonly listsModes: boolean;
@@ -42,8 +44,13 @@ export function depthsOf({ jobs }: PipelineState, above = 0): ReadonlyMap<string
  * Returns times that keep only the order of the jobs, because the script of a reusable job must contain no time.
  */
 export function timesByDepth(producers: readonly ArtifactProducer[]): ReadonlyMap<ArtifactProducer, ArtifactTime> {
-  const deepestFirst = [...new Set(producers.map(({ depth }) => depth))].toSorted((a, b) => b - a);
-  return new Map(producers.map((one) => [one, { kind: 'beforeStart', seconds: 1 + deepestFirst.indexOf(one.depth) }]));
+  // A job that a user has retried is newer than all that were submitted before it, whatever their depths.
+  const retries = producers.filter(({ isRetried }) => isRetried);
+  const depths = 1 + Math.max(0, ...producers.map(({ depth }) => depth));
+  const placeOf = ({ submittedAt, depth }: ArtifactProducer): number =>
+    retries.filter((retry) => retry.submittedAt <= submittedAt).length * depths + depth;
+  const lastFirst = [...new Set(producers.map(placeOf))].toSorted((a, b) => b - a);
+  return new Map(producers.map((one) => [one, { kind: 'beforeStart', seconds: 1 + lastFirst.indexOf(placeOf(one)) }]));
 }
 
 /** Returns the times of the artifacts of reused jobs. The others keep their own. */

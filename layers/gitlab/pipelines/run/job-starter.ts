@@ -266,7 +266,9 @@ function producersAmong(jobs: readonly PipelineJobState[], root: PipelineState):
     depths ??= depthsOf(root);
     producers.set(view.id, {
       depth: depths.get(fullName(job)) ?? 0,
+      submittedAt: Date.parse(view.submittedAt),
       endedAt: Date.parse(view.finalAt),
+      isRetried: job.generation > 0,
       isReused: view.reuse?.state === 'hit',
       listsModes: view.spec.outputs?.includes(FOLDERS.modes) === true,
     });

@@ -15,7 +15,9 @@ import { heldImage, heldJobScript, IMAGE_COMMAND, KEEP_ALIVE_SCRIPT } from '../.
 
 const SESSION = shellCode(readFileSync(new URL('./session.sh', import.meta.url), 'utf8'));
 const HOOK = shellCode(readFileSync(new URL('./hook.sh', import.meta.url), 'utf8'));
-const KEEP_INPUT = '(umask 77 && cat >"$pipe.stdin") || exit';
+/** The PATH of the job may lack the programs of these scripts. The command gets that PATH back. */
+const FIND_PROGRAMS = 'quorate_path=$PATH; PATH=$PATH:/usr/bin:/bin';
+const KEEP_INPUT = '(umask 77 && cat >"$quorate_pipe.stdin") || exit';
 
 /**
  * What a copy does with each field of its original. It has none through which it could change a pipeline, a cache or a
@@ -76,7 +78,7 @@ export function debugCopyOf(original: FinalJob, id: JobId): JobSpec {
   return {
     ...Object.fromEntries(Object.entries(spec).filter(([field]) => FIELDS[field as keyof JobSpec] === 'kept')),
     ...(image !== undefined && { image: heldImage(image) }),
-    command: ['sh', '-c', `${nameJob(id)}\n${heldJobScript(KEEP_INPUT)}`],
+    command: [shellOf(spec), '-c', [nameJob(id), FIND_PROGRAMS, heldJobScript(KEEP_INPUT)].join('\n')],
     name: shorten(`debug ${spec.name ?? original.id}`),
     ...(hasSteps(spec) && { stdin: `quorate_copy=true\n${spec.stdin}` }),
     labels: { [DEBUG_LABEL]: original.id },
@@ -94,15 +96,28 @@ export function debugCommandOf({ spec }: FinalJob, id: JobId, { shell = 'atFailu
   const entrypoint = typeof spec.image === 'object' ? spec.image.entrypoint : undefined;
   const script = [
     nameJob(id),
+    FIND_PROGRAMS,
     KEEP_ALIVE_SCRIPT,
     ...(entrypoint === undefined ? [] : ['unset QUORATE_ENTRYPOINT QUORATE_COMMAND']),
     IMAGE_COMMAND,
+    ...passOtherVariables(spec),
     `quorate_shell=${shell} quorate_has_steps=${hasSteps(spec) ? 'true' : ''} quorate_hook_code=${quote(HOOK)}`,
     SESSION,
   ];
   // Dockerfiles and GitLab write `[""]` for no entrypoint.
   const words = entrypoint?.length === 1 && entrypoint[0] === '' ? [] : (entrypoint ?? []);
-  return ['sh', '-c', script.join('\n'), 'sh', ...words, ...spec.command];
+  return [shellOf(spec), '-c', script.join('\n'), 'sh', ...words, ...spec.command];
+}
+
+function shellOf({ env }: JobSpec): string {
+  return env?.['PATH'] === undefined ? 'sh' : '/bin/sh';
+}
+
+/** Returns the code that gives the command those variables that a shell drops, such as `discovery.type`. */
+function passOtherVariables({ env = {} }: JobSpec): readonly string[] {
+  const others = Object.entries(env).filter(([name]) => !/^[A-Za-z_]\w*$/.test(name));
+  const words = others.map(([name, value]) => quote(`${name}=${value}`));
+  return words.length === 0 ? [] : [`set -- "$(command -v env)" -- ${words.join(' ')} "$@"`];
 }
 
 function hasSteps({ stdin = '' }: JobSpec): boolean {

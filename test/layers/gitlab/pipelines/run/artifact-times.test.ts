@@ -7,7 +7,14 @@ import {
 } from '../../../../../layers/gitlab/pipelines/run/artifact-times.ts';
 import type { PipelineState } from '../../../../../layers/gitlab/pipelines/run/pipeline-state.ts';
 
-const hit = (endedAt: number) => ({ depth: 0, endedAt, isReused: true, listsModes: true });
+const hit = (endedAt: number) => ({
+  depth: 0,
+  submittedAt: endedAt,
+  endedAt,
+  isRetried: false,
+  isReused: true,
+  listsModes: true,
+});
 const ran = (endedAt: number) => ({ ...hit(endedAt), isReused: false });
 
 it('dates only the artifacts of hits', () => {
@@ -39,4 +46,13 @@ it('gives each depth its own second, and jobs that can run together the same one
     depth: depths.get(name)!,
   }));
   expect([...timesByDepth(producers).values()].map(({ seconds }) => seconds)).toEqual([3, 3, 2, 2, 1]);
+});
+
+it('dates a retried job after those that had run before, and before those that follow it', () => {
+  const producers = [
+    { ...ran(3000), depth: 1, isRetried: true },
+    { ...ran(2000), depth: 2 },
+    { ...ran(4000), depth: 3 },
+  ];
+  expect([...timesByDepth(producers).values()].map(({ seconds }) => seconds)).toEqual([2, 3, 1]);
 });
