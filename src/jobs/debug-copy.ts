@@ -5,6 +5,9 @@ import type { JobSpec } from './spec.ts';
 /** The label of such a copy, with the id of the original. The token of a job that has it can change nothing. */
 export const DEBUG_LABEL = 'quorate.debug.of';
 
+/** The label that is `no` on a runner with `--no-exec`, where no copy is placed. */
+export const EXEC_LABEL = 'quorate.exec';
+
 /** The label with the environment to which a job deploys. */
 export const ENVIRONMENT_LABEL = 'environment';
 

@@ -1,3 +1,4 @@
+import { EXEC_LABEL } from '../../../src/jobs/debug-copy.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { isolationLabel, ISOLATIONS } from '../../../src/jobs/isolation.ts';
 import { ANDROID_KIND } from '../../../src/resources/devices.ts';
@@ -28,7 +29,7 @@ export function runnerConfigOf(settings: NodeSettings): RunnerConfig {
     resources,
     devices,
     ...(adbServer && { adbServer }),
-    labels: settings.labels ?? {},
+    labels: { ...settings.labels, ...(settings.exec === false && { [EXEC_LABEL]: 'no' }) },
     isolations: settings.isolation ?? ISOLATIONS,
     namedIsolations: settings.isolation ?? [],
     ...(settings.privileged && { privileged: true }),

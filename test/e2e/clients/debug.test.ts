@@ -96,6 +96,21 @@ describe('the copy of a job', needs('sandboxes'), () => {
     expect(code).toBe(3);
   });
 
+  it('does not run on a machine with --no-exec', async () => {
+    const worker = await cluster().launchWorker({ flags: ['--no-exec', '--label', 'locked=yes'] });
+    await cluster().runnerOf(worker);
+    const id = await finished(
+      { command: ['false'], constraints: ['locked == yes'], isolation: 'process', infeasible: 'refuse' },
+      { ...env, QUORATE_TOKEN: await cluster().adminToken() },
+    );
+    const { stderr } = await runQuorate(['debug', id], {
+      env: { ...env, QUORATE_TOKEN: await cluster().adminToken() },
+    });
+    expect(stderr).toContain('(infeasible)');
+    expect(await copiesOf(id)).toEqual([]);
+    await worker.stop();
+  });
+
   it('has no identity, submits no jobs, and writes no cache', async () => {
     const caches = [{ key: 'kept', path: 'kept', on: 'finished' }] as const;
     const id = await finished({

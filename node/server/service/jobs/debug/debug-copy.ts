@@ -4,14 +4,14 @@ import type { JobId } from '../../../../../src/base/ids.ts';
 import { LIMITS } from '../../../../../src/base/limits.ts';
 import { shellCode } from '../../../../../src/base/shell-code.ts';
 import { quote, shorten } from '../../../../../src/base/text.ts';
-import { DEBUG_LABEL, SUPPORTS_DEBUGGING } from '../../../../../src/jobs/debug-copy.ts';
+import { DEBUG_LABEL, EXEC_LABEL, SUPPORTS_DEBUGGING } from '../../../../../src/jobs/debug-copy.ts';
 import type { FinalJob } from '../../../../../src/jobs/job.ts';
 import { specWithRaisedMemory } from '../../../../../src/jobs/more-memory.ts';
 import type { JobSpec } from '../../../../../src/jobs/spec.ts';
 import { heldImage, heldJobScript, IMAGE_COMMAND, KEEP_ALIVE_SCRIPT } from '../../../../platform/held-job/held-job.ts';
 
 // The copy of a job for debugging is a held job with the surroundings of the original. The original's command runs
-// only when a client starts it, so a machine that forbids that runs only its services and its helper.
+// only when a client starts it.
 
 const SESSION = shellCode(readFileSync(new URL('./session.sh', import.meta.url), 'utf8'));
 const HOOK = shellCode(readFileSync(new URL('./hook.sh', import.meta.url), 'utf8'));
@@ -40,7 +40,6 @@ const FIELDS = {
   logTransfers: 'kept',
   resources: 'kept',
   limits: 'kept',
-  constraints: 'kept',
   infeasible: 'kept',
   resourceGroup: 'kept',
   command: 'replaced',
@@ -48,6 +47,7 @@ const FIELDS = {
   helper: 'replaced',
   name: 'replaced',
   labels: 'replaced',
+  constraints: 'replaced',
   caches: 'replaced',
   dependsOn: 'replaced',
   timeout: 'replaced',
@@ -82,6 +82,7 @@ export function debugCopyOf(original: FinalJob, id: JobId): JobSpec {
     name: shorten(`debug ${spec.name ?? original.id}`),
     ...(hasSteps(spec) && { stdin: `quorate_copy=true\n${spec.stdin}` }),
     labels: { [DEBUG_LABEL]: original.id },
+    constraints: [...(spec.constraints ?? []), `${EXEC_LABEL} != no`],
     ...(helper?.before && { helper: { before: helper.before } }),
     ...(caches && { caches: caches.filter(({ mode }) => mode !== 'write').map((one) => ({ ...one, mode: 'read' })) }),
     ...(producers.size > 0 && { dependsOn: Array.from(producers, (job) => ({ job, on: 'finished' })) }),
