@@ -41,6 +41,8 @@ export interface NameDependencies {
 /** The number of files and folders that are read before other work of this thread, such as consensus, continues. */
 const ENTRIES_PER_TURN = 1000;
 /** The number of blobs whose sizes are queried concurrently. */
+/** Several batches of a tree's files are checked at once, so that the walk does not wait for the other members. */
+const CONCURRENT_BATCHES = 4;
 const CONCURRENT_STATS = 16;
 
 /** Returns the routes of content names. Listing needs no handler, because its endpoint defines the answer. */
@@ -129,23 +131,27 @@ export async function expectContent(
 }
 
 async function expectTree(blobs: ReadBlobs, root: WantedBlob): Promise<number> {
-  const folders = new TreeFolders((name) => readDirectory(blobs, name));
-  let files: Digest[] = [];
   let bytes = 0;
+  const check = async (files: readonly Digest[]): Promise<void> => {
+    for (const { size } of files) bytes += size;
+    await expectAll(blobs, files);
+  };
+  await Readable.from(batchesOfFiles(blobs, root)).forEach(check, { concurrency: CONCURRENT_BATCHES });
+  return bytes;
+}
+
+async function* batchesOfFiles(blobs: ReadBlobs, root: WantedBlob): AsyncGenerator<readonly Digest[], void> {
+  let files: Digest[] = [];
   let entries = 0;
-  for await (const entry of walkTree(root, folders)) {
-    if (entry.kind === 'file') {
-      bytes += entry.digest.size;
-      files.push(entry.digest);
-    }
+  for await (const entry of walkTree(root, new TreeFolders((name) => readDirectory(blobs, name)))) {
+    if (entry.kind === 'file') files.push(entry.digest);
     entries += 1;
     if (entries % ENTRIES_PER_TURN > 0) continue;
-    await expectAll(blobs, files);
+    yield files;
     files = [];
     await nextTurn();
   }
-  await expectAll(blobs, files);
-  return bytes;
+  yield files;
 }
 
 async function expectAll(blobs: ReadBlobs, names: readonly WantedBlob[]): Promise<void> {
