@@ -25,16 +25,18 @@ install:
   cache: { <<: *packages, policy: pull-push }
   script: sh scripts/install.sh
 
-sources:
+.check:
   stage: check
-  parallel:
-    matrix:
-      - STEP: [format, lint]
-      - STEP: [types, unused]
-        QUORATE_INPUTS: $CODE
-      - STEP: sim
-        QUORATE_INPUTS: package*.json scripts src node raft layers test/{sim,src,raft,support,run}
-  script: scripts/test "$STEP"
+  script: scripts/test "$CI_JOB_NAME"
+
+format: { extends: .check }
+lint: { extends: .check }
+types: { extends: .check, variables: { QUORATE_INPUTS: $CODE } }
+unused: { extends: .check, variables: { QUORATE_INPUTS: $CODE } }
+sim:
+  extends: .check
+  variables:
+    QUORATE_INPUTS: package*.json scripts src node raft layers test/{sim,src,raft,support,run}
 
 unit:
   stage: test
