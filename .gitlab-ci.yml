@@ -36,7 +36,7 @@ unused: { extends: .check, variables: { QUORATE_INPUTS: $CODE } }
 sim:
   extends: .check
   variables:
-    QUORATE_INPUTS: package*.json scripts src node raft layers test/{sim,src,raft,support,run}
+    QUORATE_INPUTS: package*.json scripts src node raft layers test/{sim,src,node,raft,support,run}
 
 unit:
   stage: test
