@@ -292,6 +292,30 @@ describe('reuse', needs('sandboxes'), () => {
     expect((await pipeline(path)).ran).toEqual(['use', 'plain']);
   });
 
+  it('dates a hit after the cache of the job before it, and a job that is played late after the others', async () => {
+    const { pipeline, quorate } = await team();
+    const make = (name: string) => ({ script: `echo > ${name}`, artifacts: { paths: [name] } });
+    const cache = (policy: string) => ({ key: 'build', paths: ['cached'], policy });
+    const listing = { variables: { QUORATE_INPUTS: 'a' } };
+    const config = JSON.stringify({
+      stages: ['warm', 'generate', 'check'],
+      warm: { stage: 'warm', script: 'date +%N > cached', cache: cache('push') },
+      played: { stage: 'warm', when: 'manual', ...make('played') },
+      generate: { stage: 'generate', ...listing, script: 'sleep 1; echo > made', artifacts: { paths: ['made'] } },
+      plain: { stage: 'check', script: 'test made -nt cached', cache: cache('pull') },
+      listing: {
+        stage: 'check',
+        ...listing,
+        script: 'test ! -e played || { test played -nt made && echo in "order"; }',
+      },
+    });
+    const { path } = await projectFolder({ '.gitlab-ci.yml': config, a: '1' });
+    await pipeline(path);
+    expect((await pipeline(path)).ran).not.toContain('generate');
+    await quorate('pipeline', 'play', 'played', '-C', path);
+    expect((await quorate('pipeline', 'retry', 'listing', '-C', path)).stdout).toContain('| in order');
+  });
+
   it('runs the jobs that share a cache', async () => {
     const { pipeline } = await team();
     const job = (stage: string, key: string, policy: string) => ({

@@ -5,21 +5,21 @@ import { fullName, type PipelineJobState, type PipelineState } from './pipeline-
 // whole seconds, so the artifacts of jobs that follow each other, and the checkout, are each in their own second.
 // A reused job "has run" at the moment of its hit.
 
-/** A job whose artifacts another one gets. Its times are in milliseconds. */
+/** A job that may have left artifacts or a cache for others. Its times are in milliseconds. */
 export interface ArtifactProducer {
   /** See `depthsOf`. */
   readonly depth: number;
-  readonly submittedAt: number;
   readonly endedAt: number;
-  readonly isRetried: boolean;
+  /** When the job became due, if a user or a delay has decided that and not the jobs before it. Otherwise null. */
+  readonly outOfTurnAt: number | null;
   readonly isReused: boolean;
   /** Whether it has listed the modes of its artifacts apart from their times, as it does from level 6. */
   readonly listsModes: boolean;
 }
 
 /**
- * Returns the depth of each job by its full name. A job is deeper than those of earlier stages, those that it needs, and
- * the trigger job above it. So the depths order the jobs, but do not depend on how long they take.
+ * Returns the depth of each job by its full name. A job is deeper than those that it waits for, and than the trigger
+ * job above it. So the depths order the jobs, but do not depend on how long they take.
  */
 export function depthsOf({ jobs }: PipelineState, above = 0): ReadonlyMap<string, number> {
   const named = new Map(jobs.map((job) => [job.planned.name, job]));
@@ -29,8 +29,8 @@ export function depthsOf({ jobs }: PipelineState, above = 0): ReadonlyMap<string
     const ofEarlierStages = deepest;
     const depthOf = (job: PipelineJobState): number =>
       depths.getOrInsertComputed(fullName(job), () => {
-        const needed = (job.planned.needs ?? []).flatMap((name) => named.get(name) ?? []);
-        return 1 + Math.max(ofEarlierStages, ...needed.map(depthOf));
+        const needed = job.planned.needs?.flatMap((name) => named.get(name) ?? []);
+        return 1 + (needed === undefined ? ofEarlierStages : Math.max(above, ...needed.map(depthOf)));
       });
     for (const job of stage) {
       deepest = Math.max(deepest, depthOf(job));
@@ -44,11 +44,11 @@ export function depthsOf({ jobs }: PipelineState, above = 0): ReadonlyMap<string
  * Returns times that keep only the order of the jobs, because the script of a reusable job must contain no time.
  */
 export function timesByDepth(producers: readonly ArtifactProducer[]): ReadonlyMap<ArtifactProducer, ArtifactTime> {
-  // A job that a user has retried is newer than all that were submitted before it, whatever their depths.
-  const retries = producers.filter(({ isRetried }) => isRetried);
+  // A job that has run out of turn is newer than all that had ended before it, whatever their depths.
+  const moments = producers.flatMap(({ outOfTurnAt }) => outOfTurnAt ?? []);
   const depths = 1 + Math.max(0, ...producers.map(({ depth }) => depth));
-  const placeOf = ({ submittedAt, depth }: ArtifactProducer): number =>
-    retries.filter((retry) => retry.submittedAt <= submittedAt).length * depths + depth;
+  const placeOf = ({ endedAt, depth }: ArtifactProducer): number =>
+    moments.filter((moment) => moment <= endedAt).length * depths + depth;
   const lastFirst = [...new Set(producers.map(placeOf))].toSorted((a, b) => b - a);
   return new Map(producers.map((one) => [one, { kind: 'beforeStart', seconds: 1 + lastFirst.indexOf(placeOf(one)) }]));
 }
@@ -61,7 +61,7 @@ export function timesOfHits(producers: readonly ArtifactProducer[]): ReadonlyMap
 
 /**
  * Returns the earliest start of a job, in milliseconds, at which no hit shares its second with a job before or after it.
- * @param ended the jobs that have ended with artifacts
+ * @param ended the jobs that have ended with artifacts or caches
  * @param mayBeHit whether the job has artifacts and asks for reuse
  */
 export function earliestStart(ended: readonly ArtifactProducer[], mayBeHit: boolean): number {

@@ -46,7 +46,7 @@ export interface PipelineJobStart<Job extends PlannedJob = PlannedJob> {
   readonly waitsFor?: readonly string[];
   readonly dotenv: readonly CiVariable[];
   readonly now: number;
-  /** The jobs that have ended with artifacts, including those of `artifactsFrom`, by their ids. */
+  /** The jobs that have ended with artifacts or caches, including those of `artifactsFrom`, by their ids. */
   readonly producers?: ReadonlyMap<string, ArtifactProducer>;
   /** The secrets of the jobs whose artifacts or dotenv variables it gets. */
   readonly earlierSecrets?: ReadonlySet<string>;
@@ -209,8 +209,9 @@ function startForArtifacts(
   declared: DeclaredInputs | null,
 ): number {
   // A job that lists its inputs gives other times to the artifacts that it gets.
-  const usesTimes = job.artifacts !== null || (declared === null && artifactsFrom.length > 0);
-  return usesTimes ? earliestStart([...(producers?.values() ?? [])], declared !== null) : 0;
+  const hasArtifacts = job.artifacts !== null;
+  const usesTimes = hasArtifacts || (declared === null && artifactsFrom.length + job.caches.length > 0);
+  return usesTimes ? earliestStart([...(producers?.values() ?? [])], hasArtifacts && declared !== null) : 0;
 }
 
 function outputsRetentionOf({ artifactsTtlMs = Infinity }: ScriptJob): Pick<JobSpec, 'outputsRetention'> {

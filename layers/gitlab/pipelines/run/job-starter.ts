@@ -256,19 +256,20 @@ function dependenciesOfTriggers({ jobs }: PipelineState, [name, ...below]: reado
   return [...own, ...dependenciesOfTriggers(trigger.child, below)];
 }
 
-/** Returns those of the jobs that have ended and have artifacts, by their ids. */
+/** Returns those of the jobs that have ended and have artifacts or caches, by their ids. */
 function producersAmong(jobs: readonly PipelineJobState[], root: PipelineState): ReadonlyMap<string, ArtifactProducer> {
   const producers = new Map<string, ArtifactProducer>();
   let depths: ReadonlyMap<string, number> | undefined;
   for (const job of jobs) {
     const { view, planned } = job;
-    if (planned.kind !== 'script' || planned.artifacts === null || view === null || view.finalAt === null) continue;
+    if (planned.kind !== 'script' || view === null || view.finalAt === null) continue;
+    if (planned.artifacts === null && planned.caches.length === 0) continue;
+    const isOutOfTurn = job.generation > 0 || planned.when === 'manual' || planned.startInMs > 0;
     depths ??= depthsOf(root);
     producers.set(view.id, {
       depth: depths.get(fullName(job)) ?? 0,
-      submittedAt: Date.parse(view.submittedAt),
       endedAt: Date.parse(view.finalAt),
-      isRetried: job.generation > 0,
+      outOfTurnAt: isOutOfTurn ? Date.parse(view.submittedAt) + planned.startInMs : null,
       isReused: view.reuse?.state === 'hit',
       listsModes: view.spec.outputs?.includes(FOLDERS.modes) === true,
     });

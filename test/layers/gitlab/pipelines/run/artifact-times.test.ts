@@ -9,9 +9,8 @@ import type { PipelineState } from '../../../../../layers/gitlab/pipelines/run/p
 
 const hit = (endedAt: number) => ({
   depth: 0,
-  submittedAt: endedAt,
   endedAt,
-  isRetried: false,
+  outOfTurnAt: null,
   isReused: true,
   listsModes: true,
 });
@@ -38,19 +37,20 @@ it('gives each depth its own second, and jobs that can run together the same one
     job('compile a', 'build'),
     job('compile b', 'build'),
     job('link b', 'build', ['compile b']),
-    job('pack', 'test', [], { jobs: [job('pack>sign', 'test')] }),
+    job('lint', 'test', []),
+    job('pack', 'test', null, { jobs: [job('pack>sign', 'test')] }),
   ];
   const depths = depthsOf({ jobs } as unknown as PipelineState);
-  const producers = ['compile a', 'compile b', 'link a', 'link b', 'pack > sign'].map((name) => ({
+  const producers = ['compile a', 'compile b', 'link a', 'link b', 'lint', 'pack > sign'].map((name) => ({
     ...hit(0),
     depth: depths.get(name)!,
   }));
-  expect([...timesByDepth(producers).values()].map(({ seconds }) => seconds)).toEqual([3, 3, 2, 2, 1]);
+  expect([...timesByDepth(producers).values()].map(({ seconds }) => seconds)).toEqual([3, 3, 2, 2, 3, 1]);
 });
 
-it('dates a retried job after those that had run before, and before those that follow it', () => {
+it('dates a played or retried job after those that had run before, and before those that follow it', () => {
   const producers = [
-    { ...ran(3000), depth: 1, isRetried: true },
+    { ...ran(3000), depth: 1, outOfTurnAt: 2500 },
     { ...ran(2000), depth: 2 },
     { ...ran(4000), depth: 3 },
   ];
