@@ -53,7 +53,14 @@ function extraSteps(paths: readonly string[]): readonly Step[] {
   ];
 }
 
+/** The checks of the sources, and the core tests that import a file which differs from the last commit. */
+const CHANGED: readonly Step[] = [
+  { name: 'changed', lane: 'tests', command: `${vitest('core:*')} --changed --passWithNoTests` },
+  ...CORE.filter(({ lane }) => lane === 'sources'),
+];
+
 const USAGE = `scripts/test           the core tests, which need only Node, npm and git
+scripts/test changed   the checks of the sources, and the core tests that import your uncommitted changes
 scripts/test system    the tests that need other programs, root or much time
 scripts/test install   install the programs for these (needs Debian, root and micromamba)
 scripts/test extra [test/PATH…]   the tests that CI leaves out: all, or those of some folders
@@ -78,6 +85,7 @@ function searchSteps(): readonly Step[] {
 }
 
 function stepsNamed(name: string): readonly Step[] {
+  if (name === 'changed') return CHANGED;
   if (name === 'system') return SYSTEM;
   if (name === 'extra') return extraSteps([]);
   if (name === 'search') return searchSteps();
