@@ -51,6 +51,7 @@ describe('an unchanged Bazel', needs('bazel'), () => {
     expect(run).toMatchObject({ code: 0, stdout: expect.stringContaining('1 test passes') });
     expect(processesOf(run)).toEqual({ remote: expect.any(Number), internal: expect.any(Number) });
     expectShownOutput('docs/guides/bazel.md', 'Bazel on the cluster', run.stderr);
+    expectShownOutput('README.md', 'Build with Bazel', run.stderr);
     expect(await readFile(bazel.built('reports/deep/report.txt'), 'utf8')).toBe('hello 3\n');
     expect(execFileSync(bazel.built('sum'), { encoding: 'utf8' })).toBe('hello 3\n');
   });

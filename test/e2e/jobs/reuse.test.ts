@@ -67,7 +67,9 @@ describe('reuse', needs('sandboxes'), () => {
     const { path, write } = await projectFolder({ '.gitlab-ci.yml': config, 'src/a.txt': 'a b', expected: '2\n' });
     expect((await quorate('pipeline', 'run', '-C', path)).code).toBe(0);
     write({ 'src/a.txt': 'c d' });
-    expectShownOutput(GUIDE, 'A pipeline', (await quorate('pipeline', 'run', '-C', path)).stdout);
+    const { stdout } = await quorate('pipeline', 'run', '-C', path);
+    expectShownOutput(GUIDE, 'A pipeline', stdout);
+    expectShownOutput('README.md', 'Run a pipeline, and only what has changed', stdout);
   });
 
   it('runs equal jobs once, and again if they ask for a fresh result or after a discard', async () => {

@@ -11,6 +11,7 @@ const READERS: Readonly<Record<string, Reader>> = {
   'README.md': {
     before: `
       echo 'test: {script: echo tested}' > .gitlab-ci.yml
+      for name in cart login search total; do echo "require('node:test')('$name', () => {})" > $name.test.js; done
       echo "ID=$(quorate submit -- echo from curl)"
       echo "TOKEN=@$PWD/q1/join.token"`,
     replace: {
@@ -22,7 +23,6 @@ const READERS: Readonly<Record<string, Reader>> = {
       '127.0.0.1:8771': '127.0.0.1:0',
       '127.0.0.1:8772': '127.0.0.1:0',
     },
-    fails: ["quorate run --cpu 1 --memory 256MiB -- sh -c 'uname -a; exit 3'"],
     prints: ['Linux', '"command":["echo","hi"]', 'from curl\n', '| tested\n'],
   },
   'docs/guides/jobs.md': {
