@@ -6,7 +6,7 @@ import type { JobId } from '../../../src/base/ids.ts';
 import { shorten } from '../../../src/base/text.ts';
 import { judgeEvent } from '../rules/forges/judge-event.ts';
 import { type Preparation, PREPARATION_EXITS, preparationSpec } from '../rules/forges/preparation.ts';
-import { headKey, nameOfRepository, parseRef, type Repository } from '../rules/forges/repository.ts';
+import { FULL_REF, headKey, nameOfRepository, parseRef, type Repository } from '../rules/forges/repository.ts';
 import { commitKey, type EventWithRef, isOfForge, type RepositoryEvent } from '../rules/forges/repository-event.ts';
 import type { VariableValues } from '../rules/job/variables.ts';
 import type { EventStep } from '../state/event-commands.ts';
@@ -99,6 +99,7 @@ export class EventIntake {
       head,
       previous,
       previousStatus: previous?.stage.kind === 'started' ? pipelines.get(previous.stage.pipeline)?.status : undefined,
+      beforePrevious: previous && this.#startedBefore(previous)?.commit,
       isRepeated: ofCommit.some(({ id, ref }) => id !== event.id && ref === event.ref),
     });
     if (judgement.kind === 'end') {
@@ -107,11 +108,46 @@ export class EventIntake {
       return await this.#advance(event, head?.event ?? null, judgement);
     }
     assert(seen !== null, 'an accepted ref exists');
+    await this.#includeSourceBranch(seen);
     await this.#advance(
       event,
       head?.event ?? null,
       this.#stepFor(repository, event, seen, judgement.before, head?.commit),
     );
+  }
+
+  /** Returns the last event of the forge that has started a pipeline for the same ref before this one. */
+  #startedBefore({ ref, createdAt }: RepositoryEvent): RepositoryEvent | undefined {
+    const newestFirst = this.#tables.repositoryEvents.by.repository.of(this.#id).before();
+    return newestFirst.find(
+      (other) => other.ref === ref && other.createdAt < createdAt && other.stage.kind === 'started' && isOfForge(other),
+    );
+  }
+
+  /**
+   * Makes an event for the branch of a pull request if its push has had none, because the delivery is lost or the push
+   * was before the connection. The pull request would otherwise pass without the jobs that run only for pushes.
+   * @throws OutsideFailure
+   */
+  async #includeSourceBranch({ position: { commit, branches }, variables }: SeenRef): Promise<void> {
+    const ref = `refs/heads/${branches?.source}`;
+    // The old commit of a protected branch must not be deployed merely because somebody opens a pull request.
+    if (variables['CI_MERGE_REQUEST_SOURCE_BRANCH_PROTECTED'] !== 'false' || !branches?.source) return;
+    const { repositoryHeads, repositoryEvents } = this.#tables;
+    const head = repositoryHeads.get(headKey({ repository: this.#id, ref }));
+    const ofCommit = repositoryEvents.by.commit.of(commitKey({ repository: this.#id, commit })).from();
+    if ((head?.commit === commit && head.event !== null) || ofCommit.some((event) => event.ref === ref)) return;
+    if (!FULL_REF.test(ref)) return;
+    const command = {
+      kind: 'receiveRepositoryEvent',
+      id: this.#id,
+      event: newId(),
+      cause: 'poll',
+      ref,
+      commit,
+    } as const;
+    const [result] = await this.#context.replica.propose(SYSTEM, [command]);
+    if (result?.ok === false) throw new OutsideFailure(result.message);
   }
 
   /** @param last the commit at which the cluster has last seen the ref, which is the present one after a retry */

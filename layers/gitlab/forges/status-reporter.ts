@@ -90,13 +90,15 @@ export class StatusReporter {
     const { repositoryEvents, repositoryHeads, pipelines } = this.#tables;
     const events = repositoryEvents.by.commit.of(commitKey({ repository: this.#id, commit })).from();
     return Array.from(events, (event) => {
-      const isCurrent = repositoryHeads.get(headKey({ repository: this.#id, ref: event.ref ?? '' }))?.commit === commit;
+      const head = repositoryHeads.get(headKey({ repository: this.#id, ref: event.ref ?? '' }));
+      const isCurrent = head?.commit === commit;
       const isBehind = ({ branches, commit: known }: RepositoryHead): boolean =>
         known !== commit && typeof branches?.source === 'string' && `refs/heads/${branches.source}` === event.ref;
       return {
         event,
         pipeline: event.stage.kind === 'started' ? pipelines.get(event.stage.pipeline) : undefined,
         isCurrent,
+        isRefGone: head === undefined && event.stage.kind !== 'received',
         awaitsPullRequest: isCurrent && repositoryHeads.by.pullRequests.of(this.#id).from().some(isBehind),
       };
     });

@@ -1,12 +1,14 @@
 # This script applies the list `$0`. Another job has written the list, so only permission bits are set, and a line is
 # ignored if it is malformed, leaves the project or leads through a link. Sorting lets one process serve many files.
-# In a path, `//n` stands for a newline. The time `any` leaves the time of a file as it is.
+# In a path, `//n` stands for a newline. The time `any` stands for `$_any`, which leaves the time as it is if it is
+# `any` too.
 
 # A number of paths that fits into the arguments of a program on every system.
 _files_per_call=200
 
 _apply() {
   _time=${_key%% *} _mode=${_key#* }
+  [ "$_time" != any ] || _time=${_any:-any}
   case ${_time#-} in any) ;; '' | *[!0-9]*) return ;; esac
   case $_mode in '' | *[!0-7]* | ?????*) return ;; ????) _mode=${_mode#?} ;; esac
   [ $# != 0 ] || return

@@ -2,8 +2,8 @@
 # `_apply_list` hold the scripts of those names.
 
 # `_list_attributes FOLDER LIST` records the modes and times that the files of the folder have in the project,
-# and `_set_attributes LIST` restores them, in sh because dash is faster than bash. An image may lack the programs
-# for this. Then files are passed on without a list, and the log says so once.
+# and `_set_attributes LIST [TIME_FILE]` restores them, in sh because dash is faster than bash. An image may lack the
+# programs for this. Then files are passed on without a list, and the log says so once.
 _has_warned=
 _has_programs() {
   for _name in stat sort touch chmod; do
@@ -34,7 +34,9 @@ _forget_times() {
 }
 _set_attributes() {
   [ ! -f "$1" ] || ! _has_programs || (
-    export LC_ALL=C TZ=UTC0 _system _newline
+    _any=any
+    [ ! -f "${2-}" ] || read -r _any <"$2"
+    export LC_ALL=C TZ=UTC0 _system _newline _any
     cd "$_project" && exec sh -c "$_apply_list" "$_root/$1"
   )
 }

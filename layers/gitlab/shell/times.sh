@@ -52,12 +52,13 @@ _wait_for_older_cache() {
 
 # `_date_artifacts FOLDER SECONDS` gives all artifacts of a job one time, at the latest the second of this job's start,
 # from which a negative number counts. They must be older than the checkout, and newer than earlier caches.
+# `FOLDER.time` keeps the time for the folders that are later merged into others.
 _date_artifacts() {
   [ -d "$1" ] && command -v touch >/dev/null || return 0
   _reference=$_files/.artifact-time
   {
     _time=$(date -r "$GITLAB_ENV" +%s) && _time=$(($2 < 0 ? _time + $2 : $2 < _time ? $2 : _time)) &&
-      touch -d "@$_time" "$_reference"
+      touch -d "@$_time" "$_reference" && echo "$_time" >"$1.time"
   } 2>/dev/null || _reference=$GITLAB_ENV
   _for_tree "$1" 'exec touch -c -r "$0" "$@"' "$_reference"
 }

@@ -42,6 +42,8 @@ const EXECUTABLE = 0o111;
 /** Reproducible builds give all files one time before this, which therefore shows no change. */
 const FIXED_TIMES_END_MS = Date.UTC(2001, 0, 1);
 const CHECK_EVERY_MS = 10_000;
+/** A file can become a program without a change of its folder, so the folders are also listed after this many checks. */
+const CHECKS_PER_LISTING = 6;
 const IDENTITY_DIGITS = 16;
 
 export interface SystemWatchOptions extends Pick<RunnerConfig, 'sandboxPaths' | 'variables' | 'jobUser'> {
@@ -57,6 +59,7 @@ export class SystemWatch {
   readonly #options: SystemWatchOptions;
   #paths: readonly string[] = [];
   #identity = '';
+  #checksUntilListing = 0;
   #isChecking = false;
   #timer: Repeating | null = null;
   #listener = (): void => {};
@@ -84,18 +87,24 @@ export class SystemWatch {
     this.#timer?.stop();
   }
 
-  /** Updates the identity. The folders are listed again only after a change, because a new entry changes their time. */
+  /** Updates the identity. A new entry changes the time of its folder, so most checks need not list the folders. */
   async check(): Promise<void> {
     if (this.#isChecking) return;
     this.#isChecking = true;
-    if (this.#paths.length === 0 || (await this.#identify()) !== this.#identity) {
-      const { sandboxPaths, dataDir } = this.#options;
-      const below = await Promise.all([...LOCAL_FOLDERS, ...sandboxPaths].map((root) => upperPaths(root, dataDir)));
-      this.#paths = [...PACKAGE_PATHS, ...SETTING_PATHS, ...below.flat()];
-      this.#identity = await this.#identify();
-      this.#listener();
-    }
+    this.#checksUntilListing -= 1;
+    if (this.#checksUntilListing <= 0 || (await this.#identify()) !== this.#identity) await this.#list();
     this.#isChecking = false;
+  }
+
+  async #list(): Promise<void> {
+    const { sandboxPaths, dataDir } = this.#options;
+    const below = await Promise.all([...LOCAL_FOLDERS, ...sandboxPaths].map((root) => upperPaths(root, dataDir)));
+    this.#paths = [...PACKAGE_PATHS, ...SETTING_PATHS, ...below.flat()];
+    const before = this.#identity;
+    this.#identity = await this.#identify();
+    // An installation may still be under way, and have added a file just after its folder was listed.
+    this.#checksUntilListing = this.#identity === before ? CHECKS_PER_LISTING : 1;
+    if (this.#identity !== before) this.#listener();
   }
 
   /** Reads one path at a time, so that a file system that hangs occupies only one thread of the pool. */
@@ -106,6 +115,7 @@ export class SystemWatch {
       // A path that cannot be read is absent for sandboxes too.
       const own = await lstat(path).catch(() => null);
       const isLink = own?.isSymbolicLink() === true;
+      // So is a link that leads nowhere.
       const found = isLink ? await stat(path).catch(() => null) : own;
       if (found === null) continue;
       // The path may have been removed meanwhile, which the next check notices.
@@ -143,6 +153,7 @@ async function upperPaths(root: string, dataDir: string): Promise<readonly strin
 }
 
 async function isExecutable(path: string): Promise<boolean> {
+  // A file that cannot be examined cannot be run either.
   const found = await stat(path).catch(() => null);
   return found !== null && found.isFile() && (found.mode & EXECUTABLE) !== 0;
 }

@@ -84,8 +84,8 @@ describe('a repository of Gitea', { ...needs('gitea', 'sandboxes'), timeout: 240
     expect(retried.stdout).toContain('| deployed');
   });
 
-  it('lets a deployment wait for that of an older commit', async () => {
-    const deploy = { script: 'test ! -e slow || sleep 600', environment: 'production' };
+  it('lets a deployment wait for that of an older commit in its resource group', async () => {
+    const deploy = { script: 'test ! -e slow || sleep 600', environment: 'production', resource_group: 'live' };
     const repo = await connectNew(cluster(), gitea, 'waits', { deploy });
     const deploymentOf = (commit: string, state: 'running' | 'waiting') =>
       waitUntil(`a ${state} deployment`, async () => {
@@ -98,6 +98,18 @@ describe('a repository of Gitea', { ...needs('gitea', 'sandboxes'), timeout: 240
     await deploymentOf(newer, 'waiting');
     await repo.client.jobs.cancel(older.id);
     expect(await repo.verdictOf(newer)).toBe('success');
+  });
+
+  it('runs the jobs of a push whose delivery is lost before its pull request counts as tested', async () => {
+    const title = { script: 'true', rules: [{ if: '$CI_PIPELINE_SOURCE == "merge_request_event"' }] };
+    const repo = await connectNew(cluster(), gitea, 'unheard', { check: { script: 'grep pass result' }, title });
+    const [hook] = await gitea.ask(`GET /repos/${repo.name}/hooks`);
+    await gitea.ask(`PATCH /repos/${repo.name}/hooks/${hook.id}`, { events: ['pull_request'] });
+    const commit = repo.push('change', { result: 'fail' });
+    await waitUntil('the pull request', () =>
+      gitea.ask(`POST /repos/${repo.name}/pulls`, { head: 'change', base: 'main', title: 'Change' }),
+    );
+    expect(await repo.verdictOf(commit)).toBe('failure');
   });
 
   it('blocks the merge of a failing change, and gives protected variables only to the protected branch', async () => {

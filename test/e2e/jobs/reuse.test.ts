@@ -318,6 +318,25 @@ describe('reuse', needs('sandboxes'), () => {
     expect((await quorate('pipeline', 'retry', 'listing', '-C', path)).stdout).toContain('| in order');
   });
 
+  it('dates a folder of artifacts that the checkout has too, and ignores a list with private settings', async () => {
+    const { pipeline, client, project } = await team();
+    await client.pipelines.changeSettings({
+      project,
+      setVariables: [{ key: 'TOOLS', value: 'version-1', private: true }],
+    });
+    const variables = { QUORATE_INPUTS: 'site' };
+    const config = JSON.stringify({
+      stages: ['build', 'generate', 'check'],
+      build: { stage: 'build', variables, script: 'echo > site/index', artifacts: { paths: ['site'] } },
+      generate: { stage: 'generate', variables, script: 'echo > made', artifacts: { paths: ['made'] } },
+      check: { stage: 'check', variables, script: 'test made -nt site' },
+      named: { stage: 'build', variables: { ...variables, QUORATE_REUSE_SYSTEM: '$TOOLS' }, script: 'true' },
+    });
+    const { path } = await projectFolder({ '.gitlab-ci.yml': config, 'site/.gitkeep': '' });
+    await pipeline(path);
+    expect((await pipeline(path)).ran).toEqual(['named']);
+  });
+
   it('runs the jobs that share a cache', async () => {
     const { pipeline } = await team();
     const job = (stage: string, key: string, policy: string) => ({

@@ -9,15 +9,14 @@ import { hashJobPath, hasStarted, type PipelineJobState } from './pipeline-state
 import { PIPELINE_LABELS } from './record.ts';
 import type { StoredRun } from './stored-run.ts';
 
-// The pipelines of one ref of a connected repository deploy to an environment in the order of their commits, even if the
-// tests of an older one take longer. A deployment waits for the submitted ones of older commits, and is refused once a
-// newer commit has submitted its own.
+// The tests of an older commit can take longer than those of a newer one. As in GitLab, its deployment is then refused.
+// So the deployments of one ref of a connected repository are submitted in the order of their commits, and a resource
+// group runs them in that order.
 
-/** A job that deploys another commit of the same ref to the same environment. */
-interface Rival {
-  readonly pipeline: PipelineView;
+/** A job that deploys a newer commit of the same ref to the same environment. */
+interface NewerDeployment {
+  readonly commit: PipelineView['commit'];
   readonly job: JobView;
-  readonly isNewer: boolean;
 }
 
 /** Keeps one due job in that order. */
@@ -26,12 +25,11 @@ export class DeploymentOrder {
   readonly #environment: string;
 
   /** Returns null unless the job is such a deployment. A user who starts it by its name may want to go back. */
-  static of(run: StoredRun, job: Pick<PipelineJobState, 'planned' | 'path' | 'generation'>): DeploymentOrder | null {
-    const { environment, when } = job.planned;
-    if (run.record.event === undefined || environment?.action !== 'start') return null;
-    const play = run.decisions.played[hashJobPath(job.path)];
-    const isByName = when === 'manual' || (play?.generation === job.generation && play.isByName === true);
-    return isByName ? null : new DeploymentOrder(run, environment.name);
+  static of(run: StoredRun, { planned, path }: Pick<PipelineJobState, 'planned' | 'path'>): DeploymentOrder | null {
+    if (run.record.event === undefined || planned.environment?.action !== 'start') return null;
+    // The name of a trigger job stands for the jobs of its child too.
+    const isRetriedByName = path.some((_, at) => run.decisions.played[hashJobPath(path.slice(0, at + 1))]?.isByName);
+    return planned.when === 'manual' || isRetriedByName ? null : new DeploymentOrder(run, planned.environment.name);
   }
 
   private constructor(run: StoredRun, environment: string) {
@@ -39,42 +37,35 @@ export class DeploymentOrder {
     this.#environment = environment;
   }
 
-  /**
-   * Returns the ids of the jobs that this one must wait for.
-   * @throws Rejection `wrongState` if it is outdated
-   */
-  async predecessors(): Promise<readonly string[]> {
-    const rivals = await this.#rivals();
-    const newer = rivals.find(({ isNewer }) => isNewer)?.pipeline.commit?.slice(0, SHORT_COMMIT_LENGTH);
-    if (newer === undefined) return rivals.map(({ job }) => job.id);
-    const problem = `the newer commit ${newer} is deployed to ${this.#environment}, or on its way`;
+  /** @throws Rejection `wrongState` if the deployment is outdated */
+  async expectLatest(): Promise<void> {
+    const [newer] = await this.#findNewer();
+    if (newer === undefined) return;
+    const commit = newer.commit?.slice(0, SHORT_COMMIT_LENGTH);
+    const problem = `the newer commit ${commit} is deployed to ${this.#environment}, or on its way`;
     throw new Rejection('wrongState', `${problem}; to go back to this commit, retry the job by its name`);
   }
 
-  /** Cancels the submitted job if a newer one was submitted at the same moment, so that neither has seen the other. */
-  async withdrawIfOvertaken(submitted: JobView): Promise<void> {
-    const waitsForIt = ({ spec }: JobView): boolean => spec.dependsOn?.some(({ job }) => job === submitted.id) === true;
-    const isOvertaken = (await this.#rivals()).some(({ isNewer, job }) => isNewer && !waitsForIt(job));
+  /** Cancels the job if a newer deployment was submitted between the check and its own submission. */
+  async withdrawIfOvertaken(submitted: JobView | null): Promise<void> {
+    if (submitted === null) return;
+    const isOvertaken = (await this.#findNewer()).some(({ job }) => job.submittedAt <= submitted.submittedAt);
     if (isOvertaken) await this.#run.cancelJob(submitted.id);
   }
 
-  /** Returns the unfinished deployments of other commits, and those of newer ones that have started. */
-  async #rivals(): Promise<readonly Rival[]> {
+  /** Returns the deployments of newer commits that wait or have started. */
+  async #findNewer(): Promise<readonly NewerDeployment[]> {
     const { client, group } = this.#run;
     const own = await client.pipelines.get(group.id);
     const query = { project: own.project, origin: own.origin ?? undefined, limit: LIMITS.listMax };
     const label = [`${ENVIRONMENT_LABELS.name}=${shorten(this.#environment)}`];
-    const rivals: Rival[] = [];
-    for (const pipeline of (await client.pipelines.list(query)).items) {
-      const isNewer = pipeline.createdAt > own.createdAt;
-      if (pipeline.event === undefined || pipeline.commit === own.commit) continue;
-      if (!isNewer && pipeline.status !== 'running') continue;
-      for await (const job of client.jobs.all({ group: pipeline.id, label })) {
-        const counts = !isFinalView(job) || (isNewer && hasStarted(job));
-        if (counts && isDeployment(job)) rivals.push({ pipeline, job, isNewer });
-      }
+    const found: NewerDeployment[] = [];
+    for (const { id, event, commit, createdAt } of (await client.pipelines.list(query)).items) {
+      if (event === undefined || commit === own.commit || createdAt <= own.createdAt) continue;
+      for await (const job of client.jobs.all({ group: id, label }))
+        if (isDeployment(job) && (!isFinalView(job) || hasStarted(job))) found.push({ commit, job });
     }
-    return rivals;
+    return found;
   }
 }
 

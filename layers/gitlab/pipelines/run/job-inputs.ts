@@ -100,6 +100,8 @@ export function declaredInputsOf(
 function whyMustRun({ job, artifactsFrom, producers }: DueJob, variables: Variables): string | null {
   if (job.environment !== null || job.when === 'manual' || Object.keys(job.idTokens).length > 0)
     return 'it is manual, or has an environment or id_tokens';
+  const hidden = SETTINGS.values().find((name) => variables.parts(`$${name}`).some((part) => typeof part !== 'string'));
+  if (hidden !== undefined) return `${hidden} is private or a file, or uses such a variable`;
   if (job.artifacts?.untracked === true || job.caches.some(({ untracked }) => untracked))
     return 'it keeps untracked files, which needs .git';
   if (artifactsFrom.some((id) => producers?.get(id)?.listsModes === false))

@@ -42,8 +42,6 @@ export interface PipelineJobStart<Job extends PlannedJob = PlannedJob> {
   readonly given: GivenVariables;
   /** The ids of the jobs whose artifacts this job gets. */
   readonly artifactsFrom: readonly string[];
-  /** The ids of further jobs that must end first. */
-  readonly waitsFor?: readonly string[];
   readonly dotenv: readonly CiVariable[];
   readonly now: number;
   /** The jobs that have ended with artifacts or caches, including those of `artifactsFrom`, by their ids. */
@@ -123,7 +121,7 @@ export function scriptSpec(start: PipelineJobStart<ScriptJob>, placement: Submis
       ...(hasProtectedRef(start) && { [PROTECTED_LABEL]: 'true' }),
       ...(declared !== null && refLabelOf(variables)),
     },
-    dependsOn: [...artifactsFrom, ...(start.waitsFor ?? [])].map((id) => ({ job: id, on: 'finished' })),
+    dependsOn: artifactsFrom.map((id) => ({ job: id, on: 'finished' })),
     inputs: {
       ...(settings.needsSources && { rootDigest: run.sources, ...selectionOf(declared) }),
       ...(subtree && { subtree }),

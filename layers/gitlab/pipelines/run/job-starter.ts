@@ -26,7 +26,7 @@ import {
   type PipelineJobStart,
   triggerSpec,
 } from './job-spec.ts';
-import { allPipelines, fullName, type PipelineJobState, type PipelineState } from './pipeline-state.ts';
+import { allJobs, allPipelines, fullName, type PipelineJobState, type PipelineState } from './pipeline-state.ts';
 import { type RunRecord, storeRecord } from './record.ts';
 import type { LocalSources } from './recorded-sources.ts';
 import type { StoredRun } from './stored-run.ts';
@@ -86,9 +86,9 @@ export class JobStarter {
     const { record, group } = this.#run;
     const pipelineUrl = record.clusterUrl && `${record.clusterUrl}/ui/pipelines/${group.id}`;
     const common = { run: record, job, path, generation, given, pipelineUrl };
-    const order = DeploymentOrder.of(this.#run, { planned: job, path, generation });
+    const order = DeploymentOrder.of(this.#run, { planned: job, path });
     try {
-      const waitsFor = (await order?.predecessors()) ?? [];
+      await order?.expectLatest();
       const named = new Map(pipeline.jobs.map((state) => [state.planned.name, state]));
       const foreign = job.kind === 'script' ? this.#fromOtherPipelines(job, Variables.ofJob(given, job)) : [];
       const dependencies = [...job.dependencies.flatMap((name) => named.get(name) ?? []), ...foreign];
@@ -99,15 +99,15 @@ export class JobStarter {
         ...common,
         ...inputs,
         earlierSecrets,
-        waitsFor,
-        producers: producersAmong([...pipeline.jobs, ...foreign], root),
+        producers: producersOf(root),
         now: Date.now(),
       };
-      if (job.kind === 'trigger') return await this.#startChild({ ...start, job }, named);
-      const due = { ...start, job, run: recordFor(common.run, Variables.ofJob(given, job, inputs.dotenv)) };
-      await this.#startScript({ ...due, usesDeclaredSize: declaresSize(due) && (await this.#usesDeclaredSizes()) });
-      const submitted = order && this.#run.submittedJob(path);
-      if (submitted) await order.withdrawIfOvertaken(submitted);
+      if (job.kind === 'trigger') await this.#startChild({ ...start, job }, named);
+      else {
+        const due = { ...start, job, run: recordFor(common.run, Variables.ofJob(given, job, inputs.dotenv)) };
+        await this.#startScript({ ...due, usesDeclaredSize: declaresSize(due) && (await this.#usesDeclaredSizes()) });
+      }
+      await order?.withdrawIfOvertaken(this.#run.submittedJob(path));
     } catch (error) {
       const spec = failureSpec(common, `ERROR: the job cannot start: ${reasonOf(error, common.run)}`);
       await this.#run.submit(common, spec);
@@ -256,11 +256,11 @@ function dependenciesOfTriggers({ jobs }: PipelineState, [name, ...below]: reado
   return [...own, ...dependenciesOfTriggers(trigger.child, below)];
 }
 
-/** Returns those of the jobs that have ended and have artifacts or caches, by their ids. */
-function producersAmong(jobs: readonly PipelineJobState[], root: PipelineState): ReadonlyMap<string, ArtifactProducer> {
+/** Returns the jobs of a run that have ended and have artifacts or caches, by their ids. */
+function producersOf(root: PipelineState): ReadonlyMap<string, ArtifactProducer> {
   const producers = new Map<string, ArtifactProducer>();
   let depths: ReadonlyMap<string, number> | undefined;
-  for (const job of jobs) {
+  for (const job of allJobs(root)) {
     const { view, planned } = job;
     if (planned.kind !== 'script' || view === null || view.finalAt === null) continue;
     if (planned.artifacts === null && planned.caches.length === 0) continue;

@@ -56,6 +56,8 @@ export interface EventFacts {
   readonly pipeline: Pipeline | undefined;
   /** Whether the event's ref still points to the commit. */
   readonly isCurrent: boolean;
+  /** Whether the event's ref is deleted or closed. */
+  readonly isRefGone: boolean;
   /** Whether the event's branch has an open pull request that the cluster has not yet seen at the commit. */
   readonly awaitsPullRequest: boolean;
 }
@@ -136,10 +138,10 @@ function latestOfEachRef(all: readonly EventFacts[]): readonly EventFacts[] {
 
 /** Returns whether an event that has not tested the commit, or whose ref has left it, leaves the result to the others. */
 function isExcused(facts: EventFacts, all: readonly EventFacts[]): boolean {
-  const { event, pipeline, isCurrent } = facts;
+  const { event, pipeline, isCurrent, isRefGone } = facts;
   const others = all.filter((other) => other !== facts && other.pipeline !== undefined);
   // A failure for a closed pull request or a deleted branch must not block a new one with the same commit.
-  if (!isCurrent && others.some((other) => other.isCurrent && isOfPush(other.event) === isOfPush(event))) return true;
+  if (isRefGone && others.some((other) => other.isCurrent && isOfPush(other.event) === isOfPush(event))) return true;
   const isCancelled = pipeline?.status === 'canceled' && !isCurrent && !hasFailedJob(pipeline);
   if (!isCancelled && event.stage.kind !== 'superseded') return false;
   // The commit may have gone on to another ref. Otherwise, a push and its pull request may have different jobs.

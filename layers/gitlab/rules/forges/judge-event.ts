@@ -15,6 +15,8 @@ export interface RefFacts {
   readonly previous: RepositoryEvent | undefined;
   /** The status of the pipeline of `previous`, if that has one. */
   readonly previousStatus: Pipeline['status'] | undefined;
+  /** The commit of the ref's last pipeline before that of `previous`, if the cluster knows one. */
+  readonly beforePrevious?: string | null | undefined;
   /** Whether an earlier event has the same ref and commit. */
   readonly isRepeated: boolean;
 }
@@ -49,7 +51,9 @@ export function judgeEvent(event: EventWithRef, facts: RefFacts): Judgement {
  * Returns the last commit of a ref whose pipeline is known to have passed, or null if there is none. A push that changes
  * other files must not look green while the jobs for an earlier change have failed, or have not run.
  */
-function baseOf(current: RefPosition, { head, previous, previousStatus }: RefFacts): string | null {
+function baseOf(current: RefPosition, { head, previous, previousStatus, beforePrevious }: RefFacts): string | null {
+  // Only the last push is compared besides the base. A force push may have removed what an earlier one has deployed.
+  if (previousStatus !== 'success' && beforePrevious && beforePrevious !== previous?.before) return null;
   const base = (previousStatus === 'success' ? head?.commit : previous?.before) ?? null;
   return base === current.commit ? null : base;
 }

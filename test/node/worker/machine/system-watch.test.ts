@@ -31,5 +31,6 @@ it('has another identity after a change of a program or of PATH, but not of its 
   };
   expect(await changes(replaceDated)).toBe(true);
   for (const program of programs) expect(await changes(() => write({ [program]: 'newer' })), program).toBe(true);
+  expect(await changes(() => chmodSync(`${path}/tools/a0/file`, 0o755))).toBe(true);
   expect(await changes(() => vi.stubEnv('PATH', `${path}/tools/bin`))).toBe(true);
 });

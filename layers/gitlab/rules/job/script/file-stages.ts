@@ -71,7 +71,9 @@ export function restoreAll(job: CiJob, { caches, level }: ScriptContents): reado
   const restoreArtifacts = (folder: string): readonly string[] => [
     `${restoreFiles(folder)} || _fail 1`,
     ...(listsModes(job, level)
-      ? [`! _continues || _set_attributes ${quote(`${folder}${MODES_SUFFIX}/list`)} || _fail 1`]
+      ? [
+          `! _continues || _set_attributes ${quote(`${folder}${MODES_SUFFIX}/list`)} ${quote(`${folder}.time`)} || _fail 1`,
+        ]
       : []),
   ];
   return [...caches.flatMap(restoreCache), ...job.dependencies.flatMap(restoreArtifacts)];

@@ -17,6 +17,7 @@ function ended(ref: string, stage: EventStage): EventFacts {
     event: { id: 'e', repository: 'r', ref, stage, createdAt: 0 } as RepositoryEvent,
     pipeline: undefined,
     isCurrent: true,
+    isRefGone: false,
     awaitsPullRequest: false,
   };
 }
@@ -27,6 +28,7 @@ function ran(ref: string, status: Pipeline['status'], some: Partial<Pipeline> = 
 }
 
 const past = (facts: EventFacts) => ({ ...facts, isCurrent: false });
+const gone = (facts: EventFacts) => ({ ...past(facts), isRefGone: true });
 const ofFork = (facts: EventFacts) => ({ ...facts, event: { ...facts.event, isApproved: true as const } });
 const withoutJobs = (ref: string) => ended(ref, { kind: 'noJobs', reason: 'no rule' });
 
@@ -48,8 +50,13 @@ describe('the status of a commit', () => {
       [ran(BRANCH, 'success'), ended(REQUEST, { kind: 'needsApproval' })],
       'pending',
     ],
-    ['a closed request that has failed', [past(ran('refs/pull/2/head', 'failed')), ran(REQUEST, 'success')], 'success'],
-    ['the same beside only a push', [past(ran(REQUEST, 'failed')), ran(BRANCH, 'success')], 'failure'],
+    ['a closed request that has failed', [gone(ran('refs/pull/2/head', 'failed')), ran(REQUEST, 'success')], 'success'],
+    [
+      'a failure on a branch that has moved on',
+      [past(ran('refs/heads/main', 'failed')), ran(BRANCH, 'success')],
+      'failure',
+    ],
+    ['the same beside only a push', [gone(ran(REQUEST, 'failed')), ran(BRANCH, 'success')], 'failure'],
     ['a later pipeline of the same ref', [ran(BRANCH, 'failed'), ran(BRANCH, 'success')], 'success'],
     ['a cancelled pipeline beside a success', [ran(BRANCH, 'canceled'), ran(REQUEST, 'success')], 'error'],
     [

@@ -35,6 +35,12 @@ it('compares a push with the last commit whose changes have passed', () => {
   expect(judge(3, { previous: started, previousStatus: 'success' })).toMatchObject({ before: commitId(2) });
 });
 
+it('counts all files as changed after two pipelines that have not passed', () => {
+  const facts = { previous: { before: commitId(1) } as RepositoryEvent, previousStatus: 'failed' } as const;
+  expect(judge(3, { ...facts, beforePrevious: commitId(1) })).toMatchObject({ before: commitId(1) });
+  expect(judge(3, { ...facts, beforePrevious: commitId(4) })).toMatchObject({ before: null });
+});
+
 it('runs a draft again once it is ready', () => {
   const head = { commit: commitId(2), event: 'earlier', isDraft: true } as RepositoryHead;
   expect(judge(2, { head })).toMatchObject({ kind: 'accept' });
