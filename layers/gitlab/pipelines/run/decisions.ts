@@ -53,7 +53,7 @@ export function decidePlay(
   const played = { ...decisions.played };
   for (const { path, generation, resetWith } of jobs) {
     const kept = (resetWith ?? []).filter(({ key }) => !variables.some((given) => given.key === key));
-    played[hashJobPath(path)] = { generation, variables: [...kept, ...variables] };
+    played[hashJobPath(path)] = { generation, variables: [...kept, ...variables], isByName: true };
   }
   return { decisions: { ...decisions, played }, jobs: jobs.map(fullName) };
 }

@@ -28,8 +28,8 @@ export class DeploymentOrder {
   static of(run: StoredRun, { planned, path }: Pick<PipelineJobState, 'planned' | 'path'>): DeploymentOrder | null {
     if (run.record.event === undefined || planned.environment?.action !== 'start') return null;
     // The name of a trigger job stands for the jobs of its child too.
-    const isRetriedByName = path.some((_, at) => run.decisions.played[hashJobPath(path.slice(0, at + 1))]?.isByName);
-    return planned.when === 'manual' || isRetriedByName ? null : new DeploymentOrder(run, planned.environment.name);
+    const isByName = path.some((_, at) => run.decisions.played[hashJobPath(path.slice(0, at + 1))]?.isByName);
+    return planned.when === 'manual' || isByName ? null : new DeploymentOrder(run, planned.environment.name);
   }
 
   private constructor(run: StoredRun, environment: string) {

@@ -64,7 +64,7 @@ export interface Decisions {
 interface Play {
   readonly generation: number;
   readonly variables: readonly CiVariable[];
-  /** Set if a user has retried this job by its name. */
+  /** Set if a user has played or retried this job by its name. */
   readonly isByName?: true;
 }
 

@@ -49,7 +49,7 @@ async function prepareJob(
     },
   };
   const starter = new JobStarter(run as unknown as StoredRun, {} as LocalSources, {}, level);
-  const state = { planned: plan!.jobs[0], path: ['a'], view: null } as unknown as PipelineJobState;
+  const state = { planned: plan!.jobs[0], path: ['a'], view: null, child: null } as unknown as PipelineJobState;
   return () => starter.start({ variables, jobs: [state] } as unknown as PipelineState, state);
 }
 
