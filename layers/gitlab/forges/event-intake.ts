@@ -9,6 +9,7 @@ import { type Preparation, PREPARATION_EXITS, preparationSpec } from '../rules/f
 import { FULL_REF, headKey, nameOfRepository, parseRef, type Repository } from '../rules/forges/repository.ts';
 import { commitKey, type EventWithRef, isOfForge, type RepositoryEvent } from '../rules/forges/repository-event.ts';
 import type { VariableValues } from '../rules/job/variables.ts';
+import type { Pipeline } from '../rules/pipelines/pipeline.ts';
 import type { EventStep } from '../state/event-commands.ts';
 import { GitlabTables } from '../state/tables.ts';
 import { compareRefs } from './compare-refs.ts';
@@ -99,7 +100,7 @@ export class EventIntake {
       head,
       previous,
       previousStatus: previous?.stage.kind === 'started' ? pipelines.get(previous.stage.pipeline)?.status : undefined,
-      beforePrevious: previous && this.#startedBefore(previous)?.commit,
+      beforePrevious: previous && this.#pipelineBefore(previous),
       isRepeated: ofCommit.some(({ id, ref }) => id !== event.id && ref === event.ref),
     });
     if (judgement.kind === 'end') {
@@ -116,12 +117,14 @@ export class EventIntake {
     );
   }
 
-  /** Returns the last event of the forge that has started a pipeline for the same ref before this one. */
-  #startedBefore({ ref, createdAt }: RepositoryEvent): RepositoryEvent | undefined {
-    const newestFirst = this.#tables.repositoryEvents.by.repository.of(this.#id).before();
-    return newestFirst.find(
-      (other) => other.ref === ref && other.createdAt < createdAt && other.stage.kind === 'started' && isOfForge(other),
-    );
+  /** Returns the last pipeline that the forge has started for the same ref before this event. */
+  #pipelineBefore({ ref, createdAt }: RepositoryEvent): Pipeline | undefined {
+    const { repositoryEvents, pipelines } = this.#tables;
+    for (const other of repositoryEvents.by.repository.of(this.#id).before()) {
+      const isEarlier = other.ref === ref && other.createdAt < createdAt && isOfForge(other);
+      if (isEarlier && other.stage.kind === 'started') return pipelines.get(other.stage.pipeline);
+    }
+    return undefined;
   }
 
   /**
@@ -135,8 +138,8 @@ export class EventIntake {
     if (variables['CI_MERGE_REQUEST_SOURCE_BRANCH_PROTECTED'] !== 'false' || !branches?.source) return;
     const { repositoryHeads, repositoryEvents } = this.#tables;
     const head = repositoryHeads.get(headKey({ repository: this.#id, ref }));
-    const ofCommit = repositoryEvents.by.commit.of(commitKey({ repository: this.#id, commit })).from();
-    if ((head?.commit === commit && head.event !== null) || ofCommit.some((event) => event.ref === ref)) return;
+    const waiting = repositoryEvents.by.received.of(this.#id).from();
+    if ((head?.commit === commit && head.event !== null) || waiting.some((event) => event.ref === ref)) return;
     if (!FULL_REF.test(ref)) return;
     const command = {
       kind: 'receiveRepositoryEvent',
@@ -147,7 +150,8 @@ export class EventIntake {
       commit,
     } as const;
     const [result] = await this.#context.replica.propose(SYSTEM, [command]);
-    if (result?.ok === false) throw new OutsideFailure(result.message);
+    // A full backlog can shrink only if this event continues.
+    if (result?.ok === false && result.code !== 'tooManyRequests') throw new OutsideFailure(result.message);
   }
 
   /** @param last the commit at which the cluster has last seen the ref, which is the present one after a retry */

@@ -48,7 +48,8 @@ export class TransferLog {
   }
 
   /**
-   * Adds the lines to the log of an ended attempt if that is open, and closes it, so that its followers end.
+   * Adds the lines to the log of an ended attempt if that is open, and closes it, so that its followers end. A log
+   * that was cut gets no lines, and its followers end with the commit.
    * @returns the end with the present size of the log
    * @throws a system error
    */

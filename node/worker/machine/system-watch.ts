@@ -35,8 +35,11 @@ const SETTING_PATHS = [
 ];
 /** The folders in which programs are installed without a package manager. */
 const LOCAL_FOLDERS = ['/usr/local', '/opt'];
-/** How much is watched below each of these folders and of the sandbox paths. `programFolders` adds to `folders`. */
-const WATCHED = { folders: 250, programFolders: 250, programs: 5000 };
+/**
+ * How much is watched below each of these folders and of the sandbox paths. `programFolders` adds to `folders`.
+ * `otherFiles` are examined outside of the folders for programs.
+ */
+const WATCHED = { folders: 250, programFolders: 250, programs: 5000, otherFiles: 10_000 };
 const PROGRAM_FOLDERS: ReadonlySet<string> = new Set(['bin', 'sbin']);
 const EXECUTABLE = 0o111;
 /** Reproducible builds give all files one time before this, which therefore shows no change. */
@@ -115,7 +118,7 @@ export class SystemWatch {
       // A path that cannot be read is absent for sandboxes too.
       const own = await lstat(path).catch(() => null);
       const isLink = own?.isSymbolicLink() === true;
-      // So is a link that leads nowhere.
+      // A link that leads nowhere is absent too.
       const found = isLink ? await stat(path).catch(() => null) : own;
       if (found === null) continue;
       // The path may have been removed meanwhile, which the next check notices.
@@ -135,6 +138,7 @@ export class SystemWatch {
 async function upperPaths(root: string, dataDir: string): Promise<readonly string[]> {
   const folders = [root];
   const programs: string[] = [];
+  let examined = 0;
   // The loop also visits the folders that it adds.
   for (const folder of folders) {
     // A file has no entries, and neither has a folder that sandboxes cannot read.
@@ -142,14 +146,15 @@ async function upperPaths(root: string, dataDir: string): Promise<readonly strin
     const hasPrograms = folder === root || PROGRAM_FOLDERS.has(basename(folder));
     for (const entry of entries.toSorted((a, b) => compareText(a.name, b.name))) {
       const path = join(folder, entry.name);
+      if (path === dataDir) continue;
       const isForPrograms = PROGRAM_FOLDERS.has(entry.name);
       if (entry.isDirectory() || (isForPrograms && entry.isSymbolicLink())) {
-        const limit = WATCHED.folders + (isForPrograms ? WATCHED.programFolders : 0);
-        if (path !== dataDir && folders.length < limit) folders.push(path);
-      } else if (programs.length < WATCHED.programs && (hasPrograms || (await isExecutable(path)))) programs.push(path);
+        if (folders.length < WATCHED.folders + (isForPrograms ? WATCHED.programFolders : 0)) folders.push(path);
+      } else if (hasPrograms) programs.push(path);
+      else if ((examined += 1) <= WATCHED.otherFiles && (await isExecutable(path))) programs.push(path);
     }
   }
-  return [...folders, ...programs];
+  return [...folders, ...programs.slice(0, WATCHED.programs)];
 }
 
 async function isExecutable(path: string): Promise<boolean> {

@@ -77,7 +77,7 @@ describe('a repository of Gitea', { ...needs('gitea', 'sandboxes'), timeout: 240
     repo.copy.git('rm', 'slow');
     expect(await repo.verdictOf(repo.push('release', { quick: '' }))).toBe('success');
     const played = await repo.quorate(['pipeline', 'play', 'gate', id]);
-    expect(played.stdout).toContain('is deployed to production, or on its way');
+    expect(played.stdout).toContain('has begun or waits to deploy to production');
     expect((await repo.quorate(['pipeline', 'retry', id])).stdout).toContain('retry the job by its name');
     const retried = await repo.quorate(['pipeline', 'retry', 'deploy', id]);
     expect(retried.stderr).toContain('the commit of this deployment is outdated');

@@ -30,12 +30,13 @@ export function depthsOf({ jobs }: PipelineState, above = 0): ReadonlyMap<string
     const depthOf = (job: PipelineJobState): number =>
       depths.getOrInsertComputed(fullName(job), () => {
         const needed = job.planned.needs?.flatMap((name) => named.get(name) ?? []);
-        return 1 + (needed === undefined ? ofEarlierStages : Math.max(above, ...needed.map(depthOf)));
+        const own = 1 + (needed === undefined ? ofEarlierStages : Math.max(above, ...needed.map(depthOf)));
+        // Later jobs may wait for the child of a trigger job, so that job is as deep as its child.
+        const inner = job.child === null ? new Map<string, number>() : depthsOf(job.child, own);
+        for (const [name, depth] of inner) depths.set(name, depth);
+        return Math.max(own, ...inner.values());
       });
-    for (const job of stage) {
-      deepest = Math.max(deepest, depthOf(job));
-      if (job.child !== null) for (const [name, depth] of depthsOf(job.child, depthOf(job))) depths.set(name, depth);
-    }
+    for (const job of stage) deepest = Math.max(deepest, depthOf(job));
   }
   return depths;
 }

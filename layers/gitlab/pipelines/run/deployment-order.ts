@@ -9,7 +9,7 @@ import { hashJobPath, hasStarted, type PipelineJobState } from './pipeline-state
 import { PIPELINE_LABELS } from './record.ts';
 import type { StoredRun } from './stored-run.ts';
 
-// The tests of an older commit can take longer than those of a newer one. As in GitLab, its deployment is then refused.
+// The tests of an older commit can take longer than those of a newer one. Its deployment is then refused.
 // So the deployments of one ref of a connected repository are submitted in the order of their commits, and a resource
 // group runs them in that order.
 
@@ -25,10 +25,12 @@ export class DeploymentOrder {
   readonly #environment: string;
 
   /** Returns null unless the job is such a deployment. A user who starts it by its name may want to go back. */
-  static of(run: StoredRun, { planned, path }: Pick<PipelineJobState, 'planned' | 'path'>): DeploymentOrder | null {
+  static of(run: StoredRun, job: Pick<PipelineJobState, 'planned' | 'path' | 'generation'>): DeploymentOrder | null {
+    const { planned, path, generation } = job;
     if (run.record.event === undefined || planned.environment?.action !== 'start') return null;
-    // The name of a trigger job stands for the jobs of its child too.
-    const isByName = path.some((_, at) => run.decisions.played[hashJobPath(path.slice(0, at + 1))]?.isByName);
+    // The name of a trigger job stands for the jobs of its child too, until one of these is retried again.
+    const plays = path.map((_, at) => run.decisions.played[hashJobPath(path.slice(0, at + 1))]);
+    const isByName = plays.some((play) => play?.isByName === true && play.generation === generation);
     return planned.when === 'manual' || isByName ? null : new DeploymentOrder(run, planned.environment.name);
   }
 
@@ -42,7 +44,7 @@ export class DeploymentOrder {
     const [newer] = await this.#findNewer();
     if (newer === undefined) return;
     const commit = newer.commit?.slice(0, SHORT_COMMIT_LENGTH);
-    const problem = `the newer commit ${commit} is deployed to ${this.#environment}, or on its way`;
+    const problem = `the newer commit ${commit} has begun or waits to deploy to ${this.#environment}`;
     throw new Rejection('wrongState', `${problem}; to go back to this commit, retry the job by its name`);
   }
 
@@ -60,8 +62,9 @@ export class DeploymentOrder {
     const query = { project: own.project, origin: own.origin ?? undefined, limit: LIMITS.listMax };
     const label = [`${ENVIRONMENT_LABELS.name}=${shorten(this.#environment)}`];
     const found: NewerDeployment[] = [];
-    for (const { id, event, commit, createdAt } of (await client.pipelines.list(query)).items) {
-      if (event === undefined || commit === own.commit || createdAt <= own.createdAt) continue;
+    for (const { id, event, commit, job: preparation } of (await client.pipelines.list(query)).items) {
+      // The id of the job that prepares an event begins with the time at which the cluster has read the ref.
+      if (event === undefined || commit === own.commit || (preparation ?? '') <= (own.job ?? '')) continue;
       for await (const job of client.jobs.all({ group: id, label }))
         if (isDeployment(job) && (!isFinalView(job) || hasStarted(job))) found.push({ commit, job });
     }

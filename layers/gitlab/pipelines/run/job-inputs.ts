@@ -154,7 +154,7 @@ export function withDeclaredVariables(job: CiJob, { listedVariables, withheldVar
   const offered = job.variables.filter(({ key }) => !SETTINGS.has(key) && !withheldVariables.has(key));
   const isOnRequest = (variable: CiVariable): boolean => variable.private === true || OF_EVENT.test(variable.key);
   const named = new Set([...listedVariables, ...textsOf(job).flatMap(wordsIn)]);
-  // The key of a cache can have a private variable only if the job has that. The others would prevent hits.
+  // A private variable in a cache's key would expand to nothing if it were withheld. Those of the event stay withheld.
   const inKeys = new Set(job.caches.flatMap(({ key, fallbackKeys }) => [key, ...fallbackKeys].flatMap(wordsIn)));
   for (const variable of offered) if (variable.private && inKeys.has(variable.key)) named.add(variable.key);
   const given = new Set(offered.filter((variable) => !isOnRequest(variable) || named.has(variable.key)));

@@ -7,6 +7,7 @@ import { parseName } from '../../../../src/content/cas/digest.ts';
 import { isolationLabel } from '../../../../src/jobs/isolation.ts';
 import { FOLDERS } from '../../rules/job/ci-job.ts';
 import { Variables, type CiVariable } from '../../rules/job/variables.ts';
+import { retryRequest } from '../../../../node/client/retry-request.ts';
 import { StoredFolder } from '../../../../node/client/stored-folder.ts';
 import type { RepositoryFiles } from '../config/config.ts';
 import { InvalidConfig } from '../config/problem.ts';
@@ -86,7 +87,7 @@ export class JobStarter {
     const { record, group } = this.#run;
     const pipelineUrl = record.clusterUrl && `${record.clusterUrl}/ui/pipelines/${group.id}`;
     const common = { run: record, job, path, generation, given, pipelineUrl };
-    const order = DeploymentOrder.of(this.#run, { planned: job, path });
+    const order = DeploymentOrder.of(this.#run, { planned: job, path, generation });
     try {
       await order?.expectLatest();
       const named = new Map(pipeline.jobs.map((state) => [state.planned.name, state]));
@@ -107,7 +108,8 @@ export class JobStarter {
         const due = { ...start, job, run: recordFor(common.run, Variables.ofJob(given, job, inputs.dotenv)) };
         await this.#startScript({ ...due, usesDeclaredSize: declaresSize(due) && (await this.#usesDeclaredSizes()) });
       }
-      await order?.withdrawIfOvertaken(this.#run.submittedJob(path));
+      // Repeating the whole start would skip this step, because the job is submitted.
+      if (order !== null) await retryRequest(() => order.withdrawIfOvertaken(this.#run.submittedJob(path)));
     } catch (error) {
       const spec = failureSpec(common, `ERROR: the job cannot start: ${reasonOf(error, common.run)}`);
       await this.#run.submit(common, spec);

@@ -136,7 +136,7 @@ function latestOfEachRef(all: readonly EventFacts[]): readonly EventFacts[] {
   return [...new Map(all.map((facts) => [facts.event.ref, facts])).values()];
 }
 
-/** Returns whether an event that has not tested the commit, or whose ref has left it, leaves the result to the others. */
+/** Returns whether an event that has not tested the commit, or whose ref is gone, leaves the result to the others. */
 function isExcused(facts: EventFacts, all: readonly EventFacts[]): boolean {
   const { event, pipeline, isCurrent, isRefGone } = facts;
   const others = all.filter((other) => other !== facts && other.pipeline !== undefined);

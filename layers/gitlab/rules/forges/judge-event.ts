@@ -15,8 +15,8 @@ export interface RefFacts {
   readonly previous: RepositoryEvent | undefined;
   /** The status of the pipeline of `previous`, if that has one. */
   readonly previousStatus: Pipeline['status'] | undefined;
-  /** The commit of the ref's last pipeline before that of `previous`, if the cluster knows one. */
-  readonly beforePrevious?: string | null | undefined;
+  /** The ref's last pipeline before that of `previous`, if the cluster knows one. */
+  readonly beforePrevious?: Pick<Pipeline, 'commit' | 'status'> | undefined;
   /** Whether an earlier event has the same ref and commit. */
   readonly isRepeated: boolean;
 }
@@ -52,8 +52,10 @@ export function judgeEvent(event: EventWithRef, facts: RefFacts): Judgement {
  * other files must not look green while the jobs for an earlier change have failed, or have not run.
  */
 function baseOf(current: RefPosition, { head, previous, previousStatus, beforePrevious }: RefFacts): string | null {
-  // Only the last push is compared besides the base. A force push may have removed what an earlier one has deployed.
-  if (previousStatus !== 'success' && beforePrevious && beforePrevious !== previous?.before) return null;
-  const base = (previousStatus === 'success' ? head?.commit : previous?.before) ?? null;
+  // A push is compared with the base and with the previous push. That could miss what a second pipeline that has not
+  // passed has deployed, if a force push has removed its commit.
+  const isOnlyPrevious = beforePrevious === undefined || beforePrevious.status === 'success';
+  const beforeFailure = isOnlyPrevious ? (beforePrevious?.commit ?? previous?.before) : null;
+  const base = (previousStatus === 'success' ? head?.commit : beforeFailure) ?? null;
   return base === current.commit ? null : base;
 }

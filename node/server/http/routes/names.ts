@@ -41,9 +41,9 @@ export interface NameDependencies {
 /** The number of files and folders that are read before other work of this thread, such as consensus, continues. */
 const ENTRIES_PER_TURN = 1000;
 /** The number of blobs whose sizes are queried concurrently. */
+const CONCURRENT_STATS = 16;
 /** Several batches of a tree's files are checked at once, so that the walk does not wait for the other members. */
 const CONCURRENT_BATCHES = 4;
-const CONCURRENT_STATS = 16;
 
 /** Returns the routes of content names. Listing needs no handler, because its endpoint defines the answer. */
 export function nameRoutes({ core, blobs, logger }: NameDependencies): readonly HttpRoute[] {

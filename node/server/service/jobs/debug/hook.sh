@@ -9,7 +9,8 @@ quorate_open_shell() {
   esac
   # The last output of the command comes before the prompt.
   sleep 0.2 2>/dev/null
-  if command -v bash >/dev/null; then bash; else sh; fi <&7 >&8 2>&8 7<&- 8>&-
+  quorate_program=$(command -v bash || command -v sh)
+  PATH=${quorate_path-$PATH} "$quorate_program" <&7 >&8 2>&8 7<&- 8>&-
 }
 
 # `quorate_end_step CODE` opens the shell in a step, and then kills the script, so that none of its later stages runs.

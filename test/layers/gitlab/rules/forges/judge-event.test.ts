@@ -37,8 +37,12 @@ it('compares a push with the last commit whose changes have passed', () => {
 
 it('counts all files as changed after two pipelines that have not passed', () => {
   const facts = { previous: { before: commitId(1) } as RepositoryEvent, previousStatus: 'failed' } as const;
-  expect(judge(3, { ...facts, beforePrevious: commitId(1) })).toMatchObject({ before: commitId(1) });
-  expect(judge(3, { ...facts, beforePrevious: commitId(4) })).toMatchObject({ before: null });
+  expect(judge(3, { ...facts, beforePrevious: { commit: commitId(4), status: 'success' } })).toMatchObject({
+    before: commitId(4),
+  });
+  expect(judge(3, { ...facts, beforePrevious: { commit: commitId(4), status: 'failed' } })).toMatchObject({
+    before: null,
+  });
 });
 
 it('runs a draft again once it is ready', () => {
