@@ -2,7 +2,7 @@ import type { EndedAttempt } from '../../src/jobs/job.ts';
 import type { KeyFacts, ResultKey } from '../../src/jobs/reuse.ts';
 import { ending, I1, R1, START } from './builders.ts';
 
-export const NO_FACTS: KeyFacts = { outputs: [], images: [], secrets: {}, memoryRule: 'request', version: null };
+export const NO_FACTS: KeyFacts = { outputs: [], images: [], secrets: {}, memoryRule: 'enforce', version: null };
 
 export function resultKey(some: Partial<ResultKey> = {}): ResultKey {
   return { hash: 'a'.repeat(64), facts: NO_FACTS, readAt: 0, secretsVersion: 0, ...some };

@@ -1,8 +1,9 @@
 import { secretKey } from '../../access/secret.ts';
 import { hash32 } from '../../base/hash.ts';
 import type { Job } from '../../jobs/job.ts';
-import { resultKeyOf } from '../../jobs/reusable-job.ts';
+import { resultKeyOf, systemAt } from '../../jobs/reusable-job.ts';
 import type { ResultKey } from '../../jobs/reuse.ts';
+import { memoryRuleOf } from '../tables/queries.ts';
 import { secretsOf } from '../tables/secrets.ts';
 import type { ClusterState } from '../tables/state.ts';
 
@@ -18,8 +19,9 @@ export function secretsVersionOf({ secrets }: ClusterState, { spec, plan: { proj
   );
 }
 
-/** Whether the secrets of a job and the outputs of its dependencies are still those that its key covers. */
-export function isKeyCurrent(state: ClusterState, job: Job, { readAt, secretsVersion }: ResultKey): boolean {
+/** Whether a job's secrets, its queue's rule for memory and its dependencies' outputs are still those of its key. */
+export function isKeyCurrent(state: ClusterState, job: Job, { readAt, secretsVersion, facts }: ResultKey): boolean {
+  if (memoryRuleOf(state, job.plan.queue) !== facts.memoryRule) return false;
   const wasRetried = job.spec.inputs?.outputsOf?.some(
     ({ job: id }) => state.jobs.has(id) || (state.revived.get(id)?.index ?? 0) > readAt,
   );
@@ -32,8 +34,15 @@ export function tainted<Marked extends Job>(job: Marked): Marked {
   return reuse?.kind === 'miss' && reuse.key !== undefined ? { ...job, reuse: { ...reuse, isTainted: true } } : job;
 }
 
-/** Taints a job whose attempt ends, if that attempt may have got other secrets or files than its key covers. */
+/** Taints a job whose attempt ends, if that attempt may have seen something that its key does not cover. */
 export function taintedIfOutdated<Marked extends Job>(state: ClusterState, job: Marked): Marked {
   const key = resultKeyOf(job);
-  return key === undefined || isKeyCurrent(state, job, key) ? job : tainted(job);
+  return key === undefined || (isKeyCurrent(state, job, key) && !hasSystemChanged(state, job)) ? job : tainted(job);
+}
+
+/** Whether the machine of a job's last attempt has reported another system since that attempt began. */
+function hasSystemChanged({ runners }: ClusterState, { past, spec }: Job): boolean {
+  const attempt = past.at(-1);
+  const runner = attempt && runners.get(attempt.runner);
+  return runner !== undefined && attempt?.system !== undefined && systemAt(runner, spec) !== attempt.system;
 }

@@ -337,6 +337,25 @@ describe('reuse', needs('sandboxes'), () => {
     expect((await pipeline(path)).ran).toEqual(['named']);
   });
 
+  it("does not let a parent's laxer settings replace those of its child", async () => {
+    const { pipeline } = await team();
+    const job = (settings: object) => ({ variables: { QUORATE_INPUTS: 'a', ...settings }, script: 'true' });
+    const { path } = await projectFolder({
+      '.gitlab-ci.yml': JSON.stringify({
+        variables: { QUORATE_REUSE_FRESH: 'false', QUORATE_REUSE_MAX_AGE: '30d' },
+        kid: { trigger: { include: 'child.yml', strategy: 'depend' } },
+      }),
+      'child.yml': JSON.stringify({
+        usual: job({}),
+        fresh: job({ QUORATE_REUSE_FRESH: 'true' }),
+        young: job({ QUORATE_REUSE_MAX_AGE: '1ms' }),
+      }),
+      a: '1',
+    });
+    await pipeline(path);
+    expect((await pipeline(path)).ran).toEqual(['kid > fresh', 'kid > young']);
+  });
+
   it('runs the jobs that share a cache', async () => {
     const { pipeline } = await team();
     const job = (stage: string, key: string, policy: string) => ({

@@ -1,7 +1,7 @@
 import type { JobSpec } from '../../../../src/api/fields/job-spec.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import { quoted } from '../../../../src/base/units.ts';
+import { parseDuration, quoted } from '../../../../src/base/units.ts';
 import { namesOfPath } from '../../../../src/jobs/caches.ts';
 import { expandBraces } from '../../../../src/jobs/path-pattern.ts';
 import type { Cache, CiJob } from '../../rules/job/ci-job.ts';
@@ -14,15 +14,18 @@ import type { ScriptJob } from '../plan/plan.ts';
 
 const INPUTS = 'QUORATE_INPUTS';
 const MAX_AGE = 'QUORATE_REUSE_MAX_AGE';
+/** The `QUORATE_REUSE_MAX_AGE` of the pipelines above a child, which must not replace a stricter one of the child. */
+const PARENT_MAX_AGE = 'QUORATE_REUSE_PARENT_MAX_AGE';
 const SYSTEM = 'QUORATE_REUSE_SYSTEM';
 const FRESH = 'QUORATE_REUSE_FRESH';
 /** The variable with the hashes of `cache:key:files`, which puts those files into the key even if they are not listed. */
 const CACHE_KEYS = 'QUORATE_CACHE_KEYS';
-const SETTINGS: ReadonlySet<string> = new Set([INPUTS, MAX_AGE, SYSTEM, FRESH]);
+const SETTINGS: ReadonlySet<string> = new Set([INPUTS, MAX_AGE, PARENT_MAX_AGE, SYSTEM, FRESH]);
 
 /** Matches the predefined variables that describe the commit, the pipeline or the user who started it. */
 const OF_EVENT =
   /^(?:CI_(?:COMMIT_|MERGE_REQUEST_|PIPELINE_|UPSTREAM_|OPEN_MERGE_REQUESTS$|JOB_(?:ID|URL)$)|GITLAB_USER_)/;
+const NOT_FRESH = /^(?:false|0|)$/i;
 /** Matches the key of a cache that is named after its job. */
 const OF_JOB = /\$\{?CI_JOB_NAME/;
 /** Matches the end of a key from `key:files`. */
@@ -81,13 +84,14 @@ export function declaredInputsOf(
   const defined = [...job.variables, ...dotenv, ...given.project.filter(isGiven), ...given.pipeline.filter(isGiven)];
   // A nightly pipeline exists to notice what no key covers. A child pipeline has its parent's variables too.
   const isScheduled = given.predefined.some(({ key, value }) => key === 'CI_PIPELINE_SOURCE' && value === 'schedule');
+  const maxAge = maxAgeIn(variables);
   const named = entries.map((entry) => VARIABLE_ENTRY.exec(entry)).filter((found) => found !== null);
   const namesWith = (sign: string): string[] => named.flatMap(([, own, name = '']) => (own === sign ? name : []));
   return {
     kind: 'declared',
     only: patternsOf(entries.filter((entry) => !VARIABLE_ENTRY.test(entry))),
     reuse: {
-      ...(read(MAX_AGE) !== '' && { maxAge: read(MAX_AGE) }),
+      ...(maxAge !== undefined && { maxAge }),
       ...(read(SYSTEM) !== '' && { system: read(SYSTEM) }),
       ...((generation > 0 || isScheduled || parseFresh(read(FRESH))) && { fresh: true }),
     },
@@ -127,11 +131,27 @@ function mayPassFiles({ key, policy }: Cache, variables: Variables): boolean {
 
 /**
  * Returns the variables that a child pipeline gets, given those that GitLab would forward. The parent's list of inputs
- * would replace those of the child's jobs, whereas a request for newer results applies to all jobs.
+ * would replace those of the child's jobs, and so would a laxer setting. A request for newer results applies to all jobs.
  */
 export function withReuseSettings(forwarded: readonly CiVariable[], parent: Variables): readonly CiVariable[] {
-  const inherited = [FRESH, MAX_AGE].flatMap((key) => parent.get(key) ?? []).filter((variable) => !variable.private);
-  return [...forwarded.filter(({ key }) => key !== INPUTS), ...inherited];
+  const others = forwarded.filter(({ key }) => ![INPUTS, FRESH, MAX_AGE, PARENT_MAX_AGE].includes(key));
+  const maxAge = maxAgeIn(parent);
+  // An invalid value is passed on too, so that the child's jobs report it.
+  const fresh = parent.expand(`$${FRESH}`).trim();
+  return [
+    ...others,
+    ...(NOT_FRESH.test(fresh) ? [] : [{ key: FRESH, value: fresh }]),
+    ...(maxAge === undefined ? [] : [{ key: PARENT_MAX_AGE, value: maxAge }]),
+  ];
+}
+
+/**
+ * Returns the stricter of a job's own maximum age and that of the pipelines above it.
+ * @throws Rejection `invalidRequest`
+ */
+function maxAgeIn(variables: Variables): string | undefined {
+  const ages = [MAX_AGE, PARENT_MAX_AGE].flatMap((name) => variables.expand(`$${name}`).trim() || []);
+  return ages.toSorted((a, b) => parseDuration(a) - parseDuration(b))[0];
 }
 
 /** Returns the patterns for the files of the project. `.git` differs in every pipeline, so it has to be named. */
@@ -142,7 +162,8 @@ function patternsOf(written: readonly string[]): readonly string[] {
 }
 
 function parseFresh(value: string): boolean {
-  if (/^(?:true|1|false|0|)$/i.test(value)) return /^(?:true|1)$/i.test(value);
+  if (NOT_FRESH.test(value)) return false;
+  if (/^(?:true|1)$/i.test(value)) return true;
   throw new Rejection('invalidRequest', `${FRESH} is ${quoted(value)}, not true or false`);
 }
 

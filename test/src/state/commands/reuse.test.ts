@@ -5,7 +5,7 @@ import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { secretsVersionOf } from '../../../../src/state/jobs/result-keys.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { LATEST_LEVEL } from '../../../../src/state/tables/cluster-level.ts';
-import { assign, cancel, ended, I1, jobId, R1, submit, TestReplica } from '../../builders.ts';
+import { assign, cancel, ended, I1, jobId, R1, register, setQueue, submit, TestReplica } from '../../builders.ts';
 import { resultKey, sourceAttempt } from '../../reuse-builders.ts';
 
 const setSecret = (sealed: string): Command => ({ kind: 'setSecret', project: 'default', name: 'TOKEN', sealed });
@@ -60,10 +60,15 @@ describe('a job that asks for reuse', () => {
   it.each([
     [null, []],
     ['tainted', [setSecret('second')]],
+    ['tainted', [setQueue('default', { memory: 'reserve' })]],
+    ['tainted', [register(R1, I1, undefined, { os: 'linux', arch: 'arm64' })]],
   ])('leaves a result that is %s after %j', (expected, meanwhile) => {
     const { replica, miss } = waiting();
     replica.system(miss, assign(1, 1));
-    for (const command of meanwhile) replica.local(command);
+    for (const command of meanwhile)
+      expect(command.kind === 'registerRunner' ? replica.system(command) : replica.local(command)).toMatchObject([
+        { ok: true },
+      ]);
     replica.system(ended(1, 1));
     expect(replica.job(1).state).toBe('succeeded');
     expect(whyNotReusable(replica.job(1))).toBe(expected);
