@@ -57,6 +57,11 @@ export function Debugger({ job }: { readonly job: JobView }): VNode {
     });
   const environment = deploymentOf(job.spec);
   const command = commandLine(['debug', job.id]);
+  const entrypointNotice = environment !== undefined && job.spec.image !== undefined && (
+    <p class="notice warn">
+      This job deploys to {environment}. Its image's entrypoint runs even if you stop before the command.
+    </p>
+  );
   const run =
     environment === undefined ? (
       <button type="button" class="primary" onClick={() => debug('atFailure')}>
@@ -75,6 +80,7 @@ export function Debugger({ job }: { readonly job: JobView }): VNode {
     );
   return (
     <>
+      {entrypointNotice}
       <div class="row">
         {shell.state === 'open' ? (
           <button type="button" onClick={close}>

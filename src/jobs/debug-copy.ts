@@ -20,8 +20,9 @@ export const SUPPORTS_DEBUGGING = 'quorate_supports_debugging=1';
 
 type Labelled = Pick<JobSpec, 'labels'>;
 
-export function isDebugCopy({ labels }: Labelled): boolean {
-  return labels?.[DEBUG_LABEL] !== undefined;
+/** Anyone can set the label. A copy stores nothing, so a job that names outputs or asks for reuse is none. */
+export function isDebugCopy({ labels, outputs, reuse }: Pick<JobSpec, 'labels' | 'outputs' | 'reuse'>): boolean {
+  return labels?.[DEBUG_LABEL] !== undefined && outputs === undefined && reuse === undefined;
 }
 
 /** Returns the environment that a job changes, if it names one. */

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { expectNotReusable } from '../../../src/access/job-access.ts';
 import type { Sees } from '../../../src/access/grants.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import {
@@ -169,11 +170,17 @@ export const getTestRun = endpoint({
   path: '/v1/test-runs/:id',
   scope: 'jobs:read',
   own: 'project',
+  forReusableJobs: true,
   summary: 'Get a test run, with the number of its cases for each verdict',
   params,
   query: readQuery,
   responses: oneRun,
-  answer: (state, { params: { id } }, { sees }) => toTestRunView(findTestRun(state, id, sees)),
+  answer(state, { params: { id } }, { sees, rights }) {
+    const run = findTestRun(state, id, sees);
+    if (rights !== undefined && run.job?.id !== rights.principal?.job?.id)
+      expectNotReusable(rights, 'the test runs of other jobs');
+    return toTestRunView(run);
+  },
 });
 
 export const listTestCases = endpoint({

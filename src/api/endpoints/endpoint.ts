@@ -86,7 +86,7 @@ export interface StateMoment {
   readonly sees: (project: string) => boolean;
   /** Whether the caller has the scope `admin`. */
   readonly isAdmin?: boolean;
-  readonly rights?: Rights & Pick<Identity, 'isUnprotectedJob' | 'isWithinReusableJob'>;
+  readonly rights?: Rights & Partial<Pick<Identity, 'principal' | 'isUnprotectedJob' | 'isWithinReusableJob'>>;
   /** The current time by the clock of this node. */
   readonly now?: Timestamp;
 }

@@ -111,6 +111,24 @@ describe('the copy of a job', needs('sandboxes'), () => {
     await worker.stop();
   });
 
+  it('is refused once a job that has made its inputs has run again', async () => {
+    const producer = await finished({
+      command: ['sh', '-c', 'echo $QUORATE_ATTEMPT >made; exit 1'],
+      outputs: ['made'],
+    });
+    const dependsOn = [{ job: producer, on: 'finished' }] as const;
+    const id = await finished({ command: ['cat', 'made'], dependsOn, inputs: { outputsOf: [{ job: producer }] } });
+    expect((await debug(id, '')).stdout).toMatch(/^1\n/);
+    await client.jobs.retry(producer);
+    expect((await debug(id, '')).stderr).toContain('has run again');
+  });
+
+  it('is not any job that has its label', async () => {
+    const labels = { 'quorate.debug.of': 'x' };
+    const id = await finished({ command: ['touch', 'made'], outputs: ['made'], labels, reuse: {} });
+    expect((await client.jobs.get(id)).attempts[0]!.outputs).toBeTruthy();
+  });
+
   it('has no identity, submits no jobs, and writes no cache', async () => {
     const caches = [{ key: 'kept', path: 'kept', on: 'finished' }] as const;
     const id = await finished({

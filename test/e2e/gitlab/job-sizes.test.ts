@@ -54,3 +54,15 @@ it('gives the jobs of a pipeline their own sizes once the project asks for that'
   await quorate('project', 'set', 'sized', '--max-memory', '32MiB');
   expect((await run()).stdout).toContain('the project sized may use at most');
 });
+
+it('does not drop the tags of a job because its declared size fits only on other machines', async () => {
+  const { quorate } = await connect();
+  const worker = await cluster().launchWorker({ flags: ['--label', 'staging=yes', '--memory', '128MiB'] });
+  await cluster().runnerOf(worker);
+  await quorate('project', 'set', 'tagged', '--declared-sizes', 'use');
+  const large = { tags: ['staging'], variables: { KUBERNETES_MEMORY_REQUEST: '256Mi' }, script: 'true' };
+  const copy = await projectFolder({ '.gitlab-ci.yml': JSON.stringify({ large }) });
+  const result = await quorate('pipeline', 'run', '-C', copy.path, '--project', 'tagged', '--cpu', '0.1');
+  await worker.stop();
+  expect(result).toMatchObject({ code: 1, stdout: expect.stringContaining('with the tags staging') });
+});

@@ -356,6 +356,21 @@ describe('reuse', needs('sandboxes'), () => {
     expect((await pipeline(path)).ran).toEqual(['kid > fresh', 'kid > young']);
   });
 
+  it('lets a job follow its own test run, but no other', needs('curl'), async () => {
+    const { pipeline, client, project } = await team();
+    const tests = "quorate test --no-history --list 'echo one' -- sh -c 'sleep 5' {test}";
+    const { path, write } = await projectFolder({
+      '.gitlab-ci.yml': JSON.stringify({ own: { variables: { QUORATE_INPUTS: 'a' }, script: tests } }),
+      a: '1',
+    });
+    await pipeline(path);
+    const { items } = await client.testRuns.list({ project });
+    expect(items).toMatchObject([{ state: 'passed' }]);
+    const script = `curl -H "authorization: Bearer $QUORATE_TOKEN" $QUORATE_URL/v1/test-runs/${items[0]!.id} | grep 'the test runs of other jobs'`;
+    write({ '.gitlab-ci.yml': JSON.stringify({ other: { variables: { QUORATE_INPUTS: 'a' }, script } }) });
+    await pipeline(path);
+  });
+
   it('runs the jobs that share a cache', async () => {
     const { pipeline } = await team();
     const job = (stage: string, key: string, policy: string) => ({

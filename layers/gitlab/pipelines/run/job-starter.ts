@@ -157,7 +157,9 @@ export class JobStarter {
       const needsSandbox = spec.reuse !== undefined && spec.image === undefined && spec.reuse.system === undefined;
       if (needsSandbox && (isInfeasible(error) || forbids(error, 'isolation')))
         return await this.#startScript(start, { ...placement, lacksSandbox: true });
-      if (isInfeasible(error) && hasTags && placement.tags === 'require')
+      // A size that the job has declared must not move it away from the machines that have its tags.
+      const mayBeTooLarge = start.usesDeclaredSize === true && !refusesConstraint(error);
+      if (isInfeasible(error) && hasTags && placement.tags === 'require' && !mayBeTooLarge)
         return await this.#startScript(start, { ...placement, tags: 'ignore', lacksSandbox: false });
       const isPrivileged = spec.services?.some(({ privileged }) => privileged) === true;
       // Retry without privileges, because many configurations give the service docker:dind to jobs that do not use it.
@@ -314,6 +316,10 @@ function forbids(error: unknown, field: keyof JobSpec): error is ApiError {
 
 function refusesPatterns(error: unknown): error is ApiError {
   return error instanceof ApiError && error.code === 'invalidRequest' && error.problem.field === 'inputs.only';
+}
+
+function refusesConstraint(error: unknown): boolean {
+  return error instanceof ApiError && error.problem.field?.startsWith('constraints[') === true;
 }
 
 function isInfeasible(error: unknown): error is ApiError {

@@ -13,10 +13,15 @@ import type { DEBUG } from './job-commands.ts';
 export const debug: Action<typeof DEBUG> = async (context, { id: given }, options) => {
   const client = connect(context, options);
   const id = await resolveJobId(client, given);
-  const environment = options.before || options.deploy ? undefined : deploymentOf((await client.jobs.get(id)).spec);
-  if (environment !== undefined) {
-    const warning = `this job deploys to ${plain(environment)}, and its copy would do so again`;
-    if (!canAsk(context)) throw new UsageError(warning, 'add --before for a shell before its script, or --deploy');
+  const { spec } = await client.jobs.get(id);
+  const environment = deploymentOf(spec);
+  // The entrypoint of an image runs before the script, and may be the deployment itself.
+  const canStopBefore = spec.image === undefined;
+  if (environment !== undefined && !options.deploy && !(options.before && canStopBefore)) {
+    const effect = options.before ? "its image's entrypoint may do so again" : 'its copy would do so again';
+    const warning = `this job deploys to ${plain(environment)}, and ${effect}`;
+    const remedy = options.before ? 'add --deploy' : 'add --before for a shell before its script, or --deploy';
+    if (!canAsk(context)) throw new UsageError(warning, remedy);
     if (!(await askUser(context, `quorate: ${warning}. Continue?`))) return EXIT.failed;
   }
   const { job, command } = await client.jobs.debug(id, { shell: options.before ? 'before' : 'atFailure' });

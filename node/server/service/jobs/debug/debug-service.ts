@@ -60,10 +60,12 @@ export class DebugService {
     return { job: toJobView(await jobs.get(copy)), command: debugCommandOf(original, copy, request) };
   }
 
-  async #expectProducers({ spec }: FinalJob): Promise<void> {
+  async #expectProducers({ spec, finalAt }: FinalJob): Promise<void> {
     for (const { job } of spec.inputs?.outputsOf ?? []) {
-      if ((await this.#dependencies.jobs.find(job)) !== null) continue;
-      throw new Rejection('gone', `the inputs of the job are gone: job ${job}, which has made some, was deleted`);
+      const producer = await this.#dependencies.jobs.find(job);
+      if (producer !== null && isFinal(producer) && producer.finalAt <= finalAt) continue;
+      const change = producer === null ? 'was deleted' : 'has run again';
+      throw new Rejection('gone', `the inputs of the job are gone: job ${job}, which has made some, ${change}`);
     }
   }
 }

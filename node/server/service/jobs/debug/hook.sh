@@ -9,7 +9,7 @@ quorate_open_shell() {
   esac
   # The last output of the command comes before the prompt.
   sleep 0.2 2>/dev/null
-  quorate_program=$(command -v bash || command -v sh)
+  quorate_program=$(command -v bash || command -v sh || echo /bin/sh)
   PATH=${quorate_path-$PATH} "$quorate_program" <&7 >&8 2>&8 7<&- 8>&-
 }
 
