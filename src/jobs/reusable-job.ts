@@ -31,7 +31,7 @@ export function whyNotReusable(job: Job): 'tainted' | 'unsuccessful' | null {
   return reuse?.kind === 'miss' && reuse.isTainted === true ? 'tainted' : null;
 }
 
-export function endedWithoutVerdict({ state }: Job): boolean {
+function endedWithoutVerdict({ state }: Job): boolean {
   return state === 'cancelled' || state === 'lost' || state === 'expired';
 }
 

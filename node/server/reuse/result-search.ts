@@ -5,13 +5,7 @@ import { parseName } from '../../../src/content/cas/digest.ts';
 import { type EndedAttempt, type FinalJob, isFinal, type Job, keptUntil } from '../../../src/jobs/job.ts';
 import { depthOf } from '../../../src/jobs/nesting.ts';
 import { keepOutputsUntil } from '../../../src/jobs/outputs-retention.ts';
-import {
-  dependsOnMachine,
-  endedWithoutVerdict,
-  maxAgeMsOf,
-  systemAt,
-  whyNotReusable,
-} from '../../../src/jobs/reusable-job.ts';
+import { dependsOnMachine, maxAgeMsOf, systemAt, whyNotReusable } from '../../../src/jobs/reusable-job.ts';
 import type { Miss, ResultKey } from '../../../src/jobs/reuse.ts';
 import { poolsFor } from '../../../src/matching/pool-fit.ts';
 import { type ClusterState, isLive, type RunnerRecord, someRunnerCouldHold } from '../../../src/state/index.ts';
@@ -60,14 +54,13 @@ export class ResultSearch {
   }
 
   /**
-   * The latest run decides, so that a failure hides the successes before it. A run that was cancelled or lost says
-   * nothing about them.
+   * The latest run decides, so that a failure hides the successes before it. So does a run that was cancelled or
+   * lost, because it may have replaced the entry of a failure.
    * @throws Fault if the store of results or the state cannot be read
    */
   async find(job: Job, key: ResultKey): Promise<SearchOutcome> {
     if (job.spec.reuse?.fresh === true) return { kind: 'miss', miss: { cause: 'fresh' } };
-    const runs = (await this.#dependencies.runs.withKey(job, key)).map((run) => run.job);
-    const earlier = runs.find((run) => !endedWithoutVerdict(run)) ?? runs[0];
+    const earlier = (await this.#dependencies.runs.withKey(job, key))[0]?.job;
     if (earlier === undefined) return { kind: 'miss', miss: { cause: 'new' } };
     const found = whyNotReusable(earlier) ?? (await this.#judge(job, earlier));
     return typeof found === 'string' ? { kind: 'miss', miss: { cause: found, earlier: earlier.id } } : found;

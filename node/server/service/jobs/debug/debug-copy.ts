@@ -115,7 +115,9 @@ function shellOf({ env }: JobSpec): string {
 }
 
 /** Returns the code that gives the command those variables that a shell drops, such as `discovery.type`. */
-function passOtherVariables({ env = {} }: JobSpec): readonly string[] {
+function passOtherVariables({ env = {}, command }: JobSpec): readonly string[] {
+  // `env` would take such a program for a variable, and run nothing.
+  if (command[0]?.includes('=')) return [];
   const others = Object.entries(env).filter(([name]) => !/^[A-Za-z_]\w*$/.test(name));
   const words = others.map(([name, value]) => quote(`${name}=${value}`));
   return words.length === 0 ? [] : [`set -- "$(command -v env)" -- ${words.join(' ')} "$@"`];
