@@ -21,7 +21,11 @@ export const SUPPORTS_DEBUGGING = 'quorate_supports_debugging=1';
 type Labelled = Pick<JobSpec, 'labels'>;
 
 /** Anyone can set the label. A copy stores nothing, so a job that names outputs or asks for reuse is none. */
-export function isDebugCopy({ labels, outputs, reuse }: Pick<JobSpec, 'labels' | 'outputs' | 'reuse'>): boolean {
+export function isDebugCopy({
+  labels,
+  outputs,
+  reuse,
+}: Labelled & { readonly outputs?: unknown; readonly reuse?: unknown }): boolean {
   return labels?.[DEBUG_LABEL] !== undefined && outputs === undefined && reuse === undefined;
 }
 
