@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { flattenJobs, type PipelineReport } from '../../../layers/gitlab/pipelines/results/pipeline-report.ts';
 import { ROLES } from '../../../src/access/grants.ts';
@@ -348,11 +349,13 @@ describe('reuse', needs('sandboxes'), () => {
       'child.yml': JSON.stringify({
         usual: job({}),
         fresh: job({ QUORATE_REUSE_FRESH: 'true' }),
-        young: job({ QUORATE_REUSE_MAX_AGE: '1ms' }),
+        young: job({ QUORATE_REUSE_MAX_AGE: '1s' }),
       }),
       a: '1',
     });
     await pipeline(path);
+    // The earlier results must be older than a second.
+    await sleep(1100);
     expect((await pipeline(path)).ran).toEqual(['kid > fresh', 'kid > young']);
   });
 
