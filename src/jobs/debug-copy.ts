@@ -20,7 +20,7 @@ export const SUPPORTS_DEBUGGING = 'quorate_supports_debugging=1';
 
 type Labelled = Pick<JobSpec, 'labels'>;
 
-/** Anyone can set the label. A copy stores nothing, so a job that names outputs or asks for reuse is none. */
+/** Anyone can set the debug label, so a job that names outputs or asks for reuse does not count as a debug copy. */
 export function isDebugCopy({
   labels,
   outputs,

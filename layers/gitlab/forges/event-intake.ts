@@ -134,7 +134,7 @@ export class EventIntake {
    */
   async #includeSourceBranch({ position: { commit, branches }, variables }: SeenRef): Promise<void> {
     const ref = `refs/heads/${branches?.source}`;
-    // The old commit of a protected branch must not be deployed merely because somebody opens a pull request.
+    // Protected branches are skipped, so that opening a pull request cannot redeploy an old commit.
     if (variables['CI_MERGE_REQUEST_SOURCE_BRANCH_PROTECTED'] !== 'false' || !branches?.source) return;
     const { repositoryHeads, repositoryEvents } = this.#tables;
     const head = repositoryHeads.get(headKey({ repository: this.#id, ref }));

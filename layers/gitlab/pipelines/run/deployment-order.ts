@@ -19,12 +19,12 @@ interface NewerDeployment {
   readonly job: JobView;
 }
 
-/** Keeps one due job in that order. */
+/** Orders one deployment among the other deployments to its environment. */
 export class DeploymentOrder {
   readonly #run: StoredRun;
   readonly #environment: string;
 
-  /** Returns null unless the job is such a deployment. A user who starts it by its name may want to go back. */
+  /** Returns null for a job that needs no ordering. A deployment that a user starts by name may be a rollback. */
   static of(run: StoredRun, job: Pick<PipelineJobState, 'planned' | 'path' | 'generation'>): DeploymentOrder | null {
     const { planned, path, generation } = job;
     if (run.record.event === undefined || planned.environment?.action !== 'start') return null;

@@ -25,7 +25,7 @@ export interface CiJob {
   readonly dependencies: readonly string[];
   /** The time for the artifacts in some folders of `dependencies`, which replaces their own times. */
   readonly dependencyTimes?: ReadonlyMap<string, ArtifactTime>;
-  /** Whether the log may get lines about transfers. Not if a pattern for coverage may match them, as at a server. */
+  /** Whether the log may report transfers. It must not if a coverage pattern could match those lines. */
   readonly mayLogTransfers?: boolean;
   /** Set if the job gets only the files that it lists. */
   readonly listsInputs?: true;
