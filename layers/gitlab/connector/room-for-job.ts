@@ -54,7 +54,7 @@ export function hasRoomForJob(
     // which shows whether the problem is over.
     return !ahead.some((one) => one.jobs > 0 && one.pools.includes(name));
   });
-  if (pools.length === 0 && !isFirst) return false;
+  if (pools.length === 0 && !isFirst && fitsAnyQueuedJob(state)) return false;
 
   const before = decideScaling({ ...input, waiting: ahead }).waiting;
   const after = decideScaling({ ...input, waiting: [...ahead, { ...next, pools }] }).waiting;
@@ -76,6 +76,17 @@ function sendersOfUnqueued(state: ClusterState, now: Timestamp): GitlabConnectio
       project === null ? now - receivedAt < KEPT_MS : jobs.get(job)?.state === 'waiting',
     )
     .flatMap(({ connection }) => gitlab.connections.get(connection) ?? []);
+}
+
+/** Returns whether a runner could hold one of the queued jobs. The others take no room, however long they wait. */
+function fitsAnyQueuedJob({ queue, runners }: ClusterState): boolean {
+  const usable = [...runners.values().filter(takesJobs)];
+  return queue.queues
+    .values()
+    .flatMap(({ lanes }) => lanes.values())
+    .flatMap(({ classes }) => classes.values())
+    .flatMap(({ jobs }) => jobs.head(1))
+    .some(({ plan }) => usable.some((runner) => couldHold(runner, plan)));
 }
 
 function isWithinLimits(state: ClusterState, plan: JobPlan, ahead: readonly JobPlan[]): boolean {

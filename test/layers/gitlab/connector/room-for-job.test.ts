@@ -61,6 +61,8 @@ function countTaken(changes: readonly Change[], stage: 'requested' | 'received' 
 
 it.each<[string, number, Change[]]>([
   ['a runner', 4, [runner]],
+  ['a runner beside a job that fits nowhere', 4, [runner, others(1, 64)]],
+  ['a runner for which another job waits', 0, [runner, others(2, 4)]],
   ['an empty pool', 8, [pool()]],
   ['a runner and a pool', 12, [runner, pool()]],
   ['machines for one job', 2, [pool({ jobsPerMachine: 1 })]],
