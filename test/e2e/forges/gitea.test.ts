@@ -100,6 +100,20 @@ describe('a repository of Gitea', { ...needs('gitea', 'sandboxes'), timeout: 240
     expect(await repo.verdictOf(newer)).toBe('success');
   });
 
+  it('cancels the delayed deployment of an older commit, which would follow that of a newer one', async () => {
+    const rules = [{ exists: ['slow'], when: 'delayed', start_in: '1 hour' }, { when: 'on_success' }];
+    const deploy = { script: 'true', environment: 'production', resource_group: 'live', rules };
+    const repo = await connectNew(cluster(), gitea, 'delayed', { deploy });
+    const commit = repo.push('release', { slow: '' });
+    const older = await waitUntil('the delayed deployment', async () => {
+      const [pipeline] = (await repo.client.pipelines.list({ commit })).items;
+      return (pipeline && (await repo.client.jobs.list({ group: pipeline.id, state: ['waiting'] })).items[0]) ?? null;
+    });
+    repo.copy.git('rm', 'slow');
+    expect(await repo.verdictOf(repo.push('release', { quick: '' }))).toBe('success');
+    expect(await repo.client.jobs.wait(older.id)).toMatchObject({ state: 'cancelled', attempts: [] });
+  });
+
   it('runs the jobs of a push whose delivery is lost before its pull request counts as tested', async () => {
     const title = { script: 'true', rules: [{ if: '$CI_PIPELINE_SOURCE == "merge_request_event"' }] };
     const repo = await connectNew(cluster(), gitea, 'unheard', { check: { script: 'grep pass result' }, title });

@@ -2,6 +2,7 @@ import { Readable } from 'node:stream';
 import { isFinalView } from '../../../../src/api/views/views.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { retryRequest } from '../../../../node/client/retry-request.ts';
+import { DeploymentOrder } from './deployment-order.ts';
 import { holdsResourceGroup } from './job-spec.ts';
 import {
   allJobs,
@@ -47,6 +48,8 @@ export async function advance({ run, start, changes, onState }: AdvanceOptions):
     const obsolete = obsoleteJobs(state).filter((id) => !cancelled.has(id));
     await forEachWithRetry(obsolete, (id) => run.cancelJob(id));
     for (const id of obsolete) cancelled.add(id);
+    const backingOff = allJobs(state).filter(({ view }) => view?.waitsFor?.why === 'backoff');
+    await forEachWithRetry(backingOff, async (job) => await DeploymentOrder.of(run, job)?.withdrawOvertaken(job.view));
     const due = dueJobs(state, run.record.played);
     const untried = due.filter((located) => !postponed.has(idOf(located)));
     // With a damaged record, a job could stay due after its submission, and would then be submitted without end.

@@ -11,10 +11,12 @@ import type { StoredRun } from './stored-run.ts';
 
 // The tests of an older commit can take longer than those of a newer one. Its deployment is then refused.
 // So the deployments of one ref of a connected repository are submitted in the order of their commits, and a resource
-// group runs them in that order.
+// group runs them in that order. Only a job that waits for a time, as after the loss of its machine, can be passed in
+// its group. It is cancelled by whichever of the two pipelines notices the other.
 
-/** A job that deploys a newer commit of the same ref to the same environment. */
-interface NewerDeployment {
+/** A job that deploys another commit of the same ref to the same environment. */
+interface OtherDeployment {
+  readonly isNewer: boolean;
   readonly commit: PipelineView['commit'];
   readonly job: JobView;
 }
@@ -41,35 +43,53 @@ export class DeploymentOrder {
 
   /** @throws Rejection `wrongState` if the deployment is outdated */
   async expectLatest(): Promise<void> {
-    const [newer] = await this.#findNewer();
+    const newer = (await this.#findOthers()).find(({ isNewer }) => isNewer);
     if (newer === undefined) return;
     const commit = newer.commit?.slice(0, SHORT_COMMIT_LENGTH);
     const problem = `the newer commit ${commit} has begun or waits to deploy to ${this.#environment}`;
     throw new Rejection('wrongState', `${problem}; to go back to this commit, retry the job by its name`);
   }
 
-  /** Cancels the job if a newer deployment was submitted between the check and its own submission. */
-  async withdrawIfOvertaken(submitted: JobView | null): Promise<void> {
-    if (submitted === null) return;
-    const isOvertaken = (await this.#findNewer()).some(({ job }) => job.submittedAt <= submitted.submittedAt);
-    if (isOvertaken) await this.#run.cancelJob(submitted.id);
+  /** Cancels a submitted job if it could run after a newer deployment, and the older ones that could run after it. */
+  async withdrawOvertaken(own: JobView | null): Promise<void> {
+    if (own === null) return;
+    for (const { isNewer, job } of await this.#findOthers()) {
+      if (isNewer && canRunAfter(own, job)) return await this.#run.cancelJob(own.id);
+      if (!isNewer && isPostponedBeyond(job, own)) await this.#run.cancelJob(job.id);
+    }
   }
 
-  /** Returns the deployments of newer commits that wait or have started. */
-  async #findNewer(): Promise<readonly NewerDeployment[]> {
+  /** Returns the deployments of other commits that wait or have started. */
+  async #findOthers(): Promise<readonly OtherDeployment[]> {
     const { client, group } = this.#run;
     const own = await client.pipelines.get(group.id);
     const query = { project: own.project, origin: own.origin ?? undefined, limit: LIMITS.listMax };
     const label = [`${ENVIRONMENT_LABELS.name}=${shorten(this.#environment)}`];
-    const found: NewerDeployment[] = [];
-    for (const { id, event, commit, job: preparation } of (await client.pipelines.list(query)).items) {
+    const found: OtherDeployment[] = [];
+    for (const { id, event, commit, status, job: preparation } of (await client.pipelines.list(query)).items) {
       // The id of the job that prepares an event begins with the time at which the cluster has read the ref.
-      if (event === undefined || commit === own.commit || (preparation ?? '') <= (own.job ?? '')) continue;
+      const isNewer = (preparation ?? '') > (own.job ?? '');
+      if (event === undefined || commit === own.commit || (!isNewer && status !== 'running')) continue;
       for await (const job of client.jobs.all({ group: id, label }))
-        if (isDeployment(job) && (!isFinalView(job) || hasStarted(job))) found.push({ commit, job });
+        if (isDeployment(job) && (!isFinalView(job) || hasStarted(job))) found.push({ isNewer, commit, job });
     }
     return found;
   }
+}
+
+/** The newer job may have been submitted between the check of the older one and its submission. */
+function canRunAfter(older: JobView, newer: JobView): boolean {
+  return newer.submittedAt <= older.submittedAt || isPostponedBeyond(older, newer);
+}
+
+/** Returns whether a job waits for a time by which the other one may have started. */
+function isPostponedBeyond(job: JobView, other: JobView): boolean {
+  return postponedUntil(job) > postponedUntil(other);
+}
+
+/** Returns the time for which a job waits, in milliseconds, or 0 if it waits for none. */
+function postponedUntil({ waitsFor }: JobView): number {
+  return waitsFor !== null && 'until' in waitsFor ? Date.parse(waitsFor.until) : 0;
 }
 
 function isDeployment({ parent, spec: { labels = {}, commandLine } }: JobView): boolean {

@@ -109,7 +109,7 @@ export class JobStarter {
         await this.#startScript({ ...due, usesDeclaredSize: declaresSize(due) && (await this.#usesDeclaredSizes()) });
       }
       // Repeating the whole start would skip this step, because the job is submitted.
-      if (order !== null) await retryRequest(() => order.withdrawIfOvertaken(this.#run.submittedJob(path)));
+      if (order !== null) await retryRequest(() => order.withdrawOvertaken(this.#run.submittedJob(path)));
     } catch (error) {
       const spec = failureSpec(common, `ERROR: the job cannot start: ${reasonOf(error, common.run)}`);
       await this.#run.submit(common, spec);
