@@ -1,5 +1,6 @@
 import { LIMITS } from '../base/limits.ts';
 import { parseSize } from '../base/units.ts';
+import { deploymentOf } from './debug-copy.ts';
 import type { AttemptEnd, EndedAttempt } from './job.ts';
 import type { JobSpec } from './spec.ts';
 
@@ -31,11 +32,13 @@ export function specWithRaisedMemory(spec: JobSpec, past: readonly EndedAttempt[
 
 /**
  * Returns the most memory with which a job is retried, or undefined if it is not retried with more.
- * @param ofQueue the maximum for the jobs of its queue that name none
+ * @param ofQueue the maximum for the jobs of its queue that name none. It repeats no deployment
  */
-export function maxMemoryOf({ retry }: JobSpec, ofQueue: number | undefined): number | undefined {
+export function maxMemoryOf(spec: JobSpec, ofQueue: number | undefined): number | undefined {
+  const { retry } = spec;
   if (retry === 'never') return undefined;
-  return retry?.maxMemory === undefined ? ofQueue : parseSize(retry.maxMemory);
+  if (retry?.maxMemory !== undefined) return parseSize(retry.maxMemory);
+  return deploymentOf(spec) === undefined ? ofQueue : undefined;
 }
 
 /** Returns the memory that a spec allows an attempt: the larger of its request and its limit, or 0 if it has neither. */

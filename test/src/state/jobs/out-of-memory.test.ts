@@ -70,6 +70,12 @@ it.each([
   expect(exhaust(replica)).toEqual(requests);
 });
 
+it("a queue's maximum repeats no deployment", () => {
+  const replica = withJob({ labels: { environment: 'production' } });
+  replica.local(setQueue('default', { retryMemoryBytes: 1024 * MIB }));
+  expect(exhaust(replica)).toEqual([256]);
+});
+
 it('a job gets no more than its project may use, instead of waiting for ever', () => {
   const replica = withJob({ retry: { maxMemory: '4GiB' } });
   replica.local(setProject('default', { limits: { memoryBytes: 600 * MIB } }));
