@@ -185,12 +185,14 @@ describe("the copy of a pipeline's job", needs('sandboxes'), () => {
       build: { stage: 'build', script: 'mkdir out; echo built >out/file', artifacts: { paths: ['out'] } },
       check: { script, after_script: 'echo cleaning up' },
       trapped: { script: ['trap : EXIT', ...script] },
+      reading: { script: ['exec 7<out/file 8>lock', ...script] },
     });
     const before = await client.pipelines.get(id);
     const { code, stdout } = await debug(jobs['check']!, 'cat file; echo $STEP $CI_JOB_NAME');
     expect(stdout).toMatch(/\nbuilt\nsecond check\n$/);
     expect(code).toBe(1);
     expect((await debug(jobs['trapped']!, 'cat out/file; echo $CI_JOB_NAME')).stdout).toMatch(/\nbuilt\ntrapped\n$/);
+    expect((await debug(jobs['reading']!, 'echo $CI_JOB_NAME')).stdout).toMatch(/\nreading\n$/);
     expect(await client.pipelines.get(id)).toEqual(before);
 
     await client.jobs.delete(jobs['build']!);

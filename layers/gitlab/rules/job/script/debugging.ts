@@ -14,5 +14,5 @@ export const ADAPT_TO_COPY = [
 export const BEGIN_STEP = `if ${IS_COPY}; then . "$quorate_hook"; quorate_begin_step; fi`;
 
 const END_STEP = `_run "$CI_PROJECT_DIR" '. "$quorate_hook"; quorate_end_step "$_exit"'`;
-/** If the step has replaced the trap for its exit, the shell opens after it, and has the variables of the job. */
+/** If the step has replaced its trap or the descriptors of the shell, that opens after it, with the job's variables. */
 export const AFTER_STEPS = `if ${IS_COPY} && ! _continues; then ${END_STEP}; exit "$_exit"; fi`;

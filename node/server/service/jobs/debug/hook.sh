@@ -24,8 +24,14 @@ quorate_end_step() {
   exit
 }
 
+# A step may have opened its own files as descriptors 7 and 8. The shell then opens after the step, which closes them.
+quorate_has_client_streams() {
+  # shellcheck disable=SC3013 # Dash, Bash and BusyBox have `-ef`.
+  [ ! -e /proc/$$/fd/7 ] || { [ /proc/self/fd/7 -ef /proc/$$/fd/7 ] && [ /proc/self/fd/8 -ef /proc/$$/fd/8 ]; }
+}
+
 quorate_begin_step() {
   case $quorate_hook in */before) quorate_end_step 0 ;; esac
   # shellcheck disable=SC2154 # The trap sets the variable.
-  trap 'quorate_code=$?; [ "$quorate_code" = 0 ] || quorate_end_step "$quorate_code"' EXIT
+  trap 'quorate_code=$?; [ "$quorate_code" = 0 ] || ! quorate_has_client_streams || quorate_end_step "$quorate_code"' EXIT
 }
