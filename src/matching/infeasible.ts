@@ -1,4 +1,5 @@
 import type { Feature } from '../base/features.ts';
+import { exactSize } from '../base/units.ts';
 import { ISOLATIONS, isolationLabel } from '../jobs/isolation.ts';
 import { isLevelConstraint } from '../jobs/worker-level.ts';
 import type { Pool } from '../pools/pool.ts';
@@ -27,6 +28,8 @@ export interface Infeasible {
   /** The field of the spec that is the cause, or null if several fields cause it together. */
   readonly field: string | null;
 }
+
+const SIZE_FIELDS: ReadonlySet<string> = new Set(['resources.memory', 'resources.disk']);
 
 /**
  * Explains why a job can never run, or returns null if some runner or pool could run it. The message says nothing about
@@ -99,8 +102,10 @@ export function whyInfeasible(
   for (const { field, wanted: amount, of, perUnit } of demandsByResource(wanted)) {
     const most = Math.max(0, ...runners.map((runner) => of(resourceBounds(runner))));
     if (amount <= most) continue;
+    const isSize = SIZE_FIELDS.has(field) && clusterHas('sizesInRefusals');
+    const format = (value: number): string | number => (isSize ? exactSize(value) : value / perUnit);
     return {
-      message: `${none} has enough: the job requests ${amount / perUnit}, and the largest has ${most / perUnit}`,
+      message: `${none} has enough: the job requests ${format(amount)}, and the largest has ${format(most)}`,
       field,
     };
   }

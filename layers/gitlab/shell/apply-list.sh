@@ -1,7 +1,7 @@
 # This script applies the list `$0`. Another job has written the list, so only permission bits are set, and a line is
 # ignored if it is malformed, leaves the project or leads through a link. Sorting lets one process serve many files.
-# In a path, `//n` stands for a newline. The time `any` stands for `$_any`, which leaves the time as it is if it is
-# `any` too.
+# In a path, `//n` stands for a newline. A file with the time `any` gets the time `$_any`. If that is the word `any`
+# as well, the file keeps its time.
 
 # A number of paths that fits into the arguments of a program on every system.
 _files_per_call=200

@@ -51,6 +51,13 @@ const IMPOSSIBLE: readonly (readonly [Partial<JobSpec>, ReturnType<typeof refuse
 ];
 
 describe('a job that no runner could ever run', () => {
+  it('is refused with sizes that have units, from level 6', () => {
+    const replica = cluster();
+    replica.system({ kind: 'raiseLevel', level: 6 });
+    const [result] = replica.local(submit(1, { spec: { resources: { memory: '1TiB' }, infeasible: 'refuse' } }));
+    expect(result).toMatchObject({ message: expect.stringMatching(/requests 1 TiB, and the largest has 8 GiB$/) });
+  });
+
   it.each(IMPOSSIBLE)('is refused with the reason when its spec asks for that: %j', (spec, refusal) => {
     const replica = cluster();
     expect(replica.local(submit(1, { spec: { ...spec, infeasible: 'refuse' } }))).toEqual([refusal]);

@@ -206,8 +206,8 @@ function startForArtifacts(
   { job, artifactsFrom, producers }: PipelineJobStart<ScriptJob>,
   declared: DeclaredInputs | null,
 ): number {
-  // A job that lists its inputs gives other times to the artifacts that it gets.
   const hasArtifacts = job.artifacts !== null;
+  // A job that lists its inputs gives other times to the artifacts that it gets.
   const usesTimes = hasArtifacts || (declared === null && artifactsFrom.length + job.caches.length > 0);
   return usesTimes ? earliestStart([...(producers?.values() ?? [])], hasArtifacts && declared !== null) : 0;
 }
