@@ -55,7 +55,7 @@ describe('a job that no runner could ever run', () => {
     const replica = cluster();
     replica.system({ kind: 'raiseLevel', level: 6 });
     const [result] = replica.local(submit(1, { spec: { resources: { memory: '1TiB' }, infeasible: 'refuse' } }));
-    expect(result).toMatchObject({ message: expect.stringMatching(/requests 1 TiB, and the largest has 8 GiB$/) });
+    expect(result).toMatchObject({ message: expect.stringMatching(/requests 1TiB, and the largest has 8GiB$/) });
   });
 
   it.each(IMPOSSIBLE)('is refused with the reason when its spec asks for that: %j', (spec, refusal) => {
