@@ -1,0 +1,23 @@
+/** Questions of users, each with the pages that answer it. They were written before the search was built. */
+export const QUESTIONS: readonly (readonly [question: string, pages: readonly string[]])[] = [
+  ['How do I install it on Debian?', ['operations/installing']],
+  ['add a second machine to the cluster', ['operations/running-a-cluster', 'operations/workers', 'tutorial']],
+  ['restore a backup', ['operations/backups']],
+  ['two of three nodes are gone for ever', ['operations/recovery']],
+  ['create a token for a team', ['operations/tokens']],
+  ['log in with Keycloak or Google', ['operations/identity']],
+  ['autoscaling on Kubernetes', ['operations/pools/kubernetes', 'operations/pools']],
+  ['store artifacts in S3', ['operations/object-storage']],
+  ['Prometheus alerts', ['operations/monitoring', 'reference/metrics']],
+  ['rolling upgrade to a new version', ['operations/upgrading']],
+  ['run a pipeline for GitHub pull requests', ['guides/repositories']],
+  ['skip a job if nothing has changed', ['guides/reuse']],
+  ['why is my job still queued?', ['operations/troubleshooting', 'guides/jobs']],
+  ['get a shell in a failed job', ['guides/jobs']],
+  ['run a job every night', ['guides/jobs', 'guides/repositories']],
+  ['split pytest across machines', ['guides/tests', 'guides/test-frameworks', 'reference/test-frameworks']],
+  ['quarantine flaky tests', ['guides/tests']],
+  ['bazel remote execution', ['guides/bazel', 'reference/remote-execution']],
+  ['docker in docker', ['guides/docker']],
+  ['gradle build cache', ['guides/build-cache']],
+];
