@@ -16,6 +16,41 @@ import { startBuffered } from './commands/schedule-firings.ts';
 import type { ClusterState } from './tables/state.ts';
 import type { StateRecord } from './tables/tables.ts';
 
+// Overview: how an entry of the log changes the state.
+//
+// Every member applies the same committed entries in the same order, and must arrive at the same state.
+// `node/server/replica/applier.ts` calls `apply` for each entry with data, which then goes through these steps:
+//
+// 1. The cluster's clock advances to the leader's time in the entry.
+// 2. Each proposal is checked against the sequences that its origin has used (`repeats.ts`), and its caller is
+//    identified. A proposal that was applied before changes nothing.
+// 3. Each command is validated, authorised, checked against the cluster's level, and run (`commands/`).
+// 4. A command makes its changes through the entry's `ChangeSet` (`tables/change-set.ts`). For a job, `putJob` also
+//    carries out the direct consequences: it updates the indexes and the group, calls the hooks of the layers, admits
+//    the jobs that wait for a released permit, and passes the resources of an ended attempt to its successor.
+// 5. A consequence that can concern any number of jobs, such as the cancellation of a group, is stored as a follow-up.
+//    After the commands, `jobs/follow-ups.ts` processes pending follow-ups for up to `FOLLOW_UPS_PER_ENTRY` jobs. While
+//    any remain, the leader proposes `clock` commands, so that further entries continue the work.
+// 6. Buffered firings of schedules start, the audit log is written, and the change set returns each changed record
+//    once. The applier passes the results to the proposer, the events to the duties, and the records to the database.
+//
+// Invariants:
+// - The outcome depends only on the state, the entry and its index. No code below `apply` does I/O, or reads a clock or
+//   a source of randomness.
+// - Members of different versions compute the same outcome, because new behaviour depends on `clusterHas`.
+// - A refused command does not affect whether the other commands of its entry are run. Only a command of a newer
+//   version makes `apply` throw a rejection, and the member then stops.
+// - A proposal takes effect at most once, however often it is in the log.
+// - A final job is not in `state.jobs`. Only the database has its record.
+// - A follow-up may be unfinished between two entries, so a command cannot assume that it has reached every job. For
+//   example, `ChangeSet.admit` itself cancels a job of a cancelled group that is about to be queued.
+//
+// `invariants.ts` has the assertions about the state as a whole.
+//
+// If the process dies, the database may lack the latest entries, because results do not wait for it. It stores the
+// records and the applied index in one atomic batch, so the member loads it (`loading.ts`) and applies the later
+// entries again. Follow-ups are records of the state, so they continue after a restart and under a new leader.
+
 export type { ChangeEvent };
 
 /** The results of one proposal, one for each command. */
