@@ -7,6 +7,38 @@ import { type Allocation, type ClusterState, type Command, isLive } from '../sta
 import { schedule } from './place.ts';
 import type { Random } from './rank.ts';
 
+// Overview: the early assignment of successors.
+//
+// A very short job runs for less time than it takes to commit its end, so its runner would be idle between jobs. Such a
+// runner therefore gets more jobs than fit. Each extra job is the successor of one attempt (`takesOverFrom`), and
+// starts when that attempt ends, without waiting for a commit. A successor can have a successor, which forms a chain.
+//
+// 1. `node/worker/attempts/reports.ts` reports ended attempts, and asks for successors if all of them were short.
+// 2. `node/server/replica/attempt-reports.ts` calls `followOn`, and proposes its assignments together with the ends.
+//    `followOn` first fills the free resources, and then appends each further job to the shortest chain that it fits.
+// 3. The command `assign` checks each successor again (`checkSuccession` in `src/state/placement/placement.ts`).
+// 4. `node/worker/attempts/start-queue.ts` lets the successor wait. If it needs no files, secrets or devices, it waits
+//    in the runner process (`node/runner/attempts/successors.ts`), which starts it without a message from the node.
+// 5. The successor starts when its predecessor has ended on the machine. The entry that ends the predecessor gives its
+//    resources to the successor (`src/state/tables/change-set.ts`).
+// 6. If the predecessor has not ended after `HAND_BACK_AFTER_MS`, the start queue proposes `handBack`. The job returns
+//    to its place in the queue, and the assignment does not count as an attempt.
+//
+// Invariants:
+// - An attempt has at most one successor, which is on the same runner and needs no more resources than it does.
+// - A successor has no resources of its own until it takes over, but counts for its queue and project at once.
+// - No other job can get the resources between the end of an attempt and the takeover, because both are in one entry.
+//   If a successor leaves the middle of a chain, its own successor waits for the attempt before it.
+// - Only the successor's own runner hands it back, so the early start cannot race with a decision of the leader. A
+//   successor that waits in the runner process is handed back only after that process has confirmed its withdrawal.
+// - Once the hand-back is proposed, the successor does not start while its job is unchanged. The command may still be
+//   applied, and is refused if the job has changed.
+//
+// If the node's process dies, the runner process starts only successors that have waited for less than
+// `successorWaitMs`, and drops the waiting ones when a node connects again. That node hands back every job that is
+// still a successor and that the runner process has not started, because it cannot know which hand-backs were proposed
+// before. If the runner process or the machine dies, successors are lost like the other attempts of that runner.
+
 /**
  * The number of successors that one runner should have, which is divided among its chains. It is about the number of
  * short jobs that end within a few log entries.
