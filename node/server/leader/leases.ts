@@ -12,6 +12,41 @@ import { AttemptLeases } from './attempt-leases.ts';
 import { Expiries } from './expiries.ts';
 import { LEADER_LIMITS, LEADER_TIMES } from './limits.ts';
 
+// Overview: leases, lost attempts and their permits.
+//
+// The cluster cannot distinguish a dead machine from one that is cut off, and must repeat the jobs of both. Leases make
+// a machine that is cut off stop its attempts before they are repeated elsewhere.
+//
+// 1. A runner registers with the incarnation of its runner process (`node/worker/attempts/runner-host.ts`), which
+//    begins its first lease. `lease-renewal.ts`, in the same folder, then renews it five times per `leaseMs`. A member
+//    asks the leader directly, and a worker asks through its member (`lease-batcher.ts`).
+// 2. The node passes each renewal to the runner process (`node/runner/connection/lease.ts`). When the lease expires,
+//    that process ends all its attempts as `lost`, with a grace period of `LEASE_GRACE_MS` (`node/runner/runner.ts`).
+// 3. After `lostAfterMs` without a renewal, `Leases` proposes `loseRunner` (`src/state/commands/runners.ts`).
+// 4. `src/state/jobs/lost-attempts.ts` ends the runner's attempts as `lost`, and `src/jobs/retry.ts` decides which jobs
+//    get another attempt. If there are many, they return to the queue at a limited rate.
+// 5. A runner that returns gets the answer `unknown` to its renewal, and registers again.
+//
+// Hosted runners also have a lease for each attempt (`attempt-leases.ts`). The lease of a cluster's only member never
+// expires, because no other member could declare it lost. Some of the rules below apply only from the cluster level
+// that introduced them.
+//
+// Invariants:
+// - The runner counts `leaseMs` from when it sent its request, and the leader counts the longer `lostAfterMs` from when
+//   it granted the request. So the lease expires on the machine first. Neither side uses the wall clock.
+// - Once the leader has decided on a loss, it does not renew that lease while the loss may still be committed.
+// - A loss is proposed only in the term in which it was decided. It names the incarnation and the registration, so it
+//   cannot affect a runner that has registered again.
+// - A runner that is removed may not know that yet. Its jobs are therefore queued again only after its `lostAfterMs`,
+//   and its attempts hold their permits for that time (`leasedPermits`). This wait is omitted if the runner was already
+//   lost or has left by itself, and when a recovery removes the other members.
+// - A job whose runners keep being lost is not repeated for ever, because it may be the cause (`LIMITS.runnersLost`).
+//
+// If the leader dies, the next one gives every runner the full time again, because renewals are not in the log. If a
+// node's process dies, its runner process continues the attempts until the lease expires. If a runner process dies, the
+// next one kills the remaining processes (`node/runner/attempts/recover.ts`) and registers a new incarnation. That ends
+// the earlier attempts as `lost` at once, except those whose outcome was stored and is still to be reported.
+
 /** If a review is later than this, the process was suspended and this node may no longer be the leader. */
 const REVIEW_LATE_AFTER_MS = 2 * LEADER_TIMES.reviewMs;
 /** The maximum number of lost runners that a log line names. */
