@@ -10,6 +10,38 @@ import { isMachineFault, isUnavailable, storingWaitMs } from '../../worker/files
 import { LOG_ARCHIVE_LIMITS } from './limits.ts';
 import { type LogOwner, logTermsOf } from './log-terms.ts';
 
+// Overview: how the log of a job becomes durable.
+//
+// The runner process writes the output of an attempt to files on its machine, and does not sync them. The following
+// steps make the log outlast that machine. For the formats, see docs/internals/formats.md#logs-of-jobs.
+//
+// 1. While the attempt runs, its output is copied to another machine. For a member's attempt, one other member pulls it
+//    about once a second (`log-mirror.ts`). A worker pushes it to its member (`node/worker/logs/log-sender.ts`), as a
+//    hosted runner does. That member stores it (`pushed-logs.ts`), and the attempt names the member in `via`.
+// 2. When the attempt has ended, a worker delivers the rest of the log before it reports the end.
+// 3. `node/server/replica/attempt-reports.ts` passes the ends to `DurableEnds.withLogs` before it proposes them. A
+//    short log goes into the command `keepLog`. Other logs go into a blob, the archive (`node/blobs/log-archives.ts`),
+//    and the command `archiveLogs` records where they are. These commands are in the same proposal as the ends.
+// 4. `log-archiver.ts` later archives the logs that step 3 has left out, such as those of lost attempts. It also moves
+//    all but the shortest logs from the state to blobs.
+// 5. The mirror deletes its copy once the log is recorded. It archives the copy instead if the attempt's runner is
+//    lost, or has not archived the log within `ownMachineMs`.
+//
+// Invariants:
+// - A success is committed together with the record of its log, unless the attempt has no output or its job is being
+//   cancelled. While members or the bucket are unavailable, the success waits for a limited time. If the log cannot be
+//   stored, or is shorter than the end says, the attempt is recorded as lost or failed.
+// - The end of a lost attempt does not wait for an archive, because that would delay the next attempt.
+// - An archived copy may be incomplete, so it has a record of its own, and is read only if the original has none.
+// - Files that are shorter than the recorded end says are not served as the log, unless the attempt was lost
+//   (`whole-logs.ts`).
+// - Copies and pushed logs give way to the consensus log on a full disk: the mirror pauses, and a pushed log is cut.
+//
+// If a member's process dies before an end is committed, the runner process still has the outcome, so the end is
+// reported again and step 3 is repeated. The archiver stores no progress, and finds the remaining logs on the disk at
+// its next start. A worker that continues at another member sends its logs there again. If a machine dies during an
+// attempt, only the output that was copied in step 1 remains.
+
 export interface DurableEndsDependencies {
   readonly archives: LogArchives;
   readonly ownerOf: (attempt: AttemptKey) => Promise<LogOwner>;
