@@ -15,6 +15,38 @@ import type { IssuingKeys } from '../secrets/cluster-keys.ts';
 import { keyHolders, KeyRotator } from './key-rotator.ts';
 import { MemberKeys, type MemberKeysDependencies } from './member-keys.ts';
 
+// Overview: the rotation of the cluster key.
+//
+// The cluster key admits nodes to the network, and the keys for secrets and for several kinds of tokens are derived
+// from it (docs/internals/formats.md#keys). A rotation replaces it while members stay connected and jobs keep running.
+//
+// `requestRotation` checks that all members are reachable and none is leaving, and proposes `rotateKey`, which also
+// revokes all join tokens (`src/state/commands/key-rotation.ts`). The leader then works through the following phases
+// (`key-rotator.ts`). In each, it sends `updateKeys` to every member (`member-keys.ts`) and waits for all answers.
+//
+// 1. `distributing`: The leader creates a key. Each member stores and accepts it, but still uses the old one.
+// 2. `switching`: Each member uses the new key, and still accepts the old one. The command that ends this phase also
+//    replaces the keys that sign the identities of jobs, because the old cluster key can decrypt those.
+// 3. `closing`: Each member disconnects the nodes that are not members, and refuses the old key on the network. The
+//    leader then encrypts the stored secrets and credentials again, with `reseal` commands.
+// 4. `done`: The old key is retired. It only decrypts, and verifies what was issued before the rotation. The leader has
+//    the members delete it once no attempt, machine or exchanged token can depend on it (`isKeyNeeded`).
+//
+// Invariants:
+// - The log contains the phase and the ids of cluster keys, but never such a key.
+// - No member uses the new key before all have stored it, and none refuses the old key before all use the new one. So
+//   any two members can connect in every phase.
+// - A member answers only when the keys are on its disk and in use. It first catches up with the log, and refuses a
+//   request for another rotation or phase. `advanceKeyRotation` refuses a late step in the same way.
+// - `reseal` replaces a text only if it is unchanged, so it cannot undo a concurrent change of a secret.
+// - No join token is issued during a rotation. If a member is removed during one, the rotation begins again with
+//   another key, because that member may know the new one (`src/state/cluster/keys.ts`).
+//
+// If the leader dies, the next one repeats the current phase. In `distributing` it offers a key of its own, and keys
+// that were offered but not chosen are deleted after the rotation. If another member dies, the rotation waits until
+// that member returns or is removed, and the cluster's status shows a warning. A member that dies while it changes its
+// key files loses neither key, because of the order of the writes in `node/server/secrets/key-ring.ts`.
+
 /** The timeout of a request to update keys. The member catches up and writes to its disk before it answers. */
 const UPDATE_MS = 10_000;
 
