@@ -17,6 +17,40 @@ import { lastMarkOf, markName } from './journal-marks.ts';
 import { unlessBroken } from './single-failures.ts';
 import { writeChanges } from './write-objects.ts';
 
+// Overview: the bucket's catalog and its journal.
+//
+// The catalog says which blobs the bucket has, and in which objects. Every member has a complete copy
+// (`bucket-catalog.ts`), so a look-up needs no request to the bucket. The catalog changes only through the segments of
+// a journal. The segments are objects in the bucket, and the replicated state has only their order and their hashes.
+// docs/internals/eviction.md explains when a blob leaves a disk or the bucket, and docs/internals/formats.md#the-bucket
+// has the formats.
+//
+// 1. `uploader.ts` finds the blobs on this member's disk that the catalog lacks, and writes them to new objects.
+// 2. `Journal.append` writes a segment with the changes, and commits it with `appendBucketSegment`
+//    (`src/state/commands/bucket.ts`), which gives it the next position. Uses and removals are recorded likewise.
+// 3. Every member fetches the new segments, from another member or else from the bucket, verifies their hashes, and
+//    applies them in order (`apply-change.ts`).
+// 4. In each round of collection, the leader condemns blobs and drops those whose grace period is over
+//    (`bucket-retention.ts`). It also deletes the objects that nothing refers to (`housekeeping.ts`).
+// 5. The leader replaces a long journal by a checkpoint. A member whose catalog is damaged, or older than the
+//    checkpoint, empties its catalog and loads the checkpoint and the later segments.
+//
+// Invariants:
+// - An object is written before the segment that refers to it, and a segment is written before it is committed. Objects
+//   with blobs or segments never change, and their ids are never used again.
+// - Members that have applied the same segments list the same blobs at the same locations.
+// - A change may come from an outdated catalog. So a condemnation, drop or move names the values that its author saw,
+//   and has no effect if they have changed. If two members upload the same blob, the first intact entry stays.
+// - The state refuses a segment whose round is more than `bucketUploadMs` before the current one. So an unused object
+//   of such a round stays unused, and even a former leader may delete it.
+// - A member never reports a blob as absent because another member has just removed its copy in favour of the bucket.
+//   The comment on `Journal` explains the timing that ensures this.
+//
+// If a member dies before its segment is committed, its blobs are still on the disk and missing from the catalog, so
+// they are uploaded again. The leader later deletes the unused objects. A segment is applied to the catalog atomically
+// with its position, so a member continues from there after a restart, and repeats an interrupted load of a checkpoint.
+// If the leader dies during a round, the changes that it has not committed are decided again in a later round.
+
 export interface JournalDependencies {
   readonly log: Pick<BucketLog, 'read' | 'append'>;
   readonly objects: BucketObjects;
