@@ -39,6 +39,40 @@ import { showsAllChanges } from '../../platform/fs/change-times.ts';
 import { isBucketFault } from '../../platform/object-storage/await-bucket.ts';
 import type { InputSharing, JobTreeStore, OutputLocations } from '../../blobs/index.ts';
 
+// Overview: how the inputs of a job reach its work folder.
+//
+// The inputs of a job, such as a Bazel action, are trees of blobs. The machine turns them into an ordinary folder
+// before the job starts. The paths below that begin with `inputs/` are in `node/worker/trees/`.
+//
+// 1. `node/worker/attempts/starter.ts` calls `JobFiles.prepare`, which chooses a path in the folder `staging`.
+//    `input-parts.ts` lists the trees: the job's own, the outputs of other jobs, and empty folders.
+// 2. `input-writer.ts` chooses one of three ways, which `node/worker/trees/job-trees.ts` carries out:
+//    - Links. A plain process gets read-only hard links to the machine's cache of files (`inputs/input-files.ts`).
+//    - Copies. An isolated job gets files of its own, and so does a job whose inputs must be writable or need a new
+//      time (`choose-input-time.ts`). If the copies do not fit, a job that can do without them gets links.
+//    - Kept inputs. Large inputs of an isolated job are copies too, but are assembled from the folders of earlier jobs
+//      if `planLoan` allows that. Only the differences are written (`inputs/input-loans.ts`, `folder-update.ts`).
+// 3. `inputs/materialise.ts` creates the entries. Files that are not cached come from the blob store, which a worker
+//    reaches through `node/worker/remote/files/`. Then `job-caches.ts` adds the job's caches.
+// 4. The runner process renames the folder to the attempt's work folder (`node/runner/folders/attempt-folder.ts`).
+// 5. When the attempt's end is committed, `kept-inputs.ts` returns a borrowed folder. `inputs/salvage-folder.ts` moves
+//    the unchanged entries to a kept folder, and the rest is removed with the attempt.
+//
+// No overlay is mounted for inputs. `earlier-overlays.ts` only reads those of attempts that version 0.5 has started.
+//
+// Invariants:
+// - A job never sees partial inputs, because the runner process gets the folder only when it is complete.
+// - A job cannot damage a blob through its inputs, because even the cached files are copies of the blobs.
+// - Symbolic links are created last, so no input is written through one.
+// - A kept folder serves one attempt at a time. It passes only between jobs with the same project, isolation and user,
+//   and never between a protected ref and an unprotected one.
+// - A folder is kept only if all processes of its job have ended, so that nothing changes it after it was checked. It
+//   is returned only after the commit, because the outputs may be collected again until then.
+//
+// If the node's process dies, the next one empties `staging`, and again prepares the attempts that have not started. It
+// also removes all kept folders, because their contents were known only in memory, but reuses the cache of files. A
+// running attempt keeps its work folder, which is then removed after its end instead of being kept.
+
 export interface JobFilesDependencies {
   readonly trees: JobTreeStore;
   /** Finds a job, unfinished or final. Returns null if there is none with this id. */
