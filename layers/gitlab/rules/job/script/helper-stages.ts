@@ -1,5 +1,3 @@
-// This module divides the stages of a job with an image between the job's container and the two containers of its
-// helper. All three run the same script, so the job can do everything itself where no helper runs.
 import { quote } from '../../../../../src/base/text.ts';
 import { HELPER_PROGRAMS } from '../../../../../src/jobs/isolation.ts';
 import type { JobSpec } from '../../../../../src/jobs/spec.ts';
@@ -11,6 +9,41 @@ import { variablesInPaths } from './file-stages.ts';
 import { LACKS_LFS } from './get-sources.ts';
 import type { ScriptContents } from './script-contents.ts';
 import { printLine, printWarning, SHELL, shellFunction } from './shell.ts';
+
+// Overview: a GitLab job in an image.
+//
+// The image of a job may lack git and the other programs that fetch sources and archive files. So the stages of the job
+// are divided between its own container and the two containers of its helper, whose image is made from the machine's
+// programs (`node/worker/images/helper-image.ts`). All three run the same script, with different arguments.
+//
+// 1. `layers/gitlab/rules/translate-job.ts` makes a spec with `helper`, and with the script from `job-script.ts` as its
+//    standard input. `layers/gitlab/pipelines/run/job-starter.ts` submits the spec of a pipeline's job. The pipeline's
+//    token may not be allowed to read what the cluster offers, so it submits again with fewer demands after some
+//    refusals.
+// 2. The runner process builds one command that starts the containers in order (`startCommand` in
+//    `node/runner/isolation/container/container.ts`). Each of the three reads the script from its beginning.
+// 3. The container `before` gets the sources, and restores caches and artifacts. It also writes the variables of the
+//    job's container and of each service to files, which `run-before.sh` appends to their `config.json`. For a job with
+//    hooks, this stage runs in the job's image if that has a shell, with the helper's programs added.
+// 4. The services start. Then the job's container does the preparation that is left (`_left`), and runs the user's
+//    steps and `after_script`. All of it is left if the helper lacks a git that the job needs. A failed fetch is left
+//    for one retry, unless the job has hooks, because the image may have a certificate that the machine lacks.
+// 5. `run-after.sh` starts the container `after` with the job's exit code. It archives caches, artifacts and reports,
+//    unless `_archiver` leaves that to the job's container. The machine then stores them as caches and outputs.
+//
+// Invariants:
+// - The containers share the work folder, but no shell. The script's state passes through the file `.state` (`_save`
+//   and `_load` in `layers/gitlab/shell/helper.sh`), and through the files `STARTED` and `IMAGE_VARIABLES`.
+// - The script works without a helper. If the job's container finds no saved state, it runs all stages itself.
+// - At most one container archives the files, and `_archiver` says which.
+// - If `before` fails, no other container starts, so it archives the files itself if that is the helper's task. `after`
+//   runs only if the job's container has started.
+// - The first container of the three that fails decides the exit code, so `after` cannot hide a failure of the job.
+// - The values of variables may be secret, so they reach `config.json` without being in the arguments of a process.
+//
+// If the job's shell is killed, or the image's entrypoint never starts it, `after` works with the state that `before`
+// has saved. If the node's process dies, the containers continue, because they belong to the runner process. If that
+// dies, the attempt is lost. No stage is resumed: another attempt begins again with step 2.
 
 /** A command that succeeds if the helper itself has git, whether or not the job's image does. */
 const HELPER_HAS_GIT = '"${_borrowed:+$_borrowed/}git" --version >/dev/null 2>&1';
