@@ -12,6 +12,42 @@ import type { Site } from '../workers/workspace.ts';
 import { ScriptResults } from './script-results.ts';
 import { ScriptRun } from './script-run.ts';
 
+// Overview: a script under `quorate test`.
+//
+// A script, such as `npm test`, is not a test framework, but may start several. Quorate runs the script itself, pauses
+// each framework that it starts, runs that framework's tests as batches, and ends the paused process with their
+// verdict. One such process is called a start. All decisions are made in `quorate test`, not on the workers.
+//
+// 1. `runScript` gives an outer scheduler the script as its only test. The first worker of each pool runs it
+//    (`script-run.ts`) with hooks: shims in PATH, and code that Node and Python load (`hooks.ts`).
+// 2. A hook calls `ask.sh`, which saves the start's folder, variables and limits, writes the id of its request to a
+//    FIFO, and waits on a second FIFO. Another command in the worker's job prints the requests, and `held-script.ts`
+//    reads them from its output.
+// 3. `script-run.ts` detects the framework. The answer is `run` if there is none, or if the tests must run in that very
+//    process, for example because the script reads its output. The process then continues unchanged.
+// 4. Otherwise `divided-start.ts` lists and runs the tests with an inner scheduler. Its batches run beside the paused
+//    process, in its folder and with its variables. If the script has other steps, the tests stay in one batch on the
+//    first worker, unless the user has asked for workers or services and `#reasonToStay` finds no obstacle.
+// 5. For divided tests, further workers, the assistants, run the script up to the same start, so that they have the
+//    files and servers of its earlier steps (`script-workers.ts`, `assistant.ts`). Then they run batches too.
+// 6. If later steps could miss something that the tests leave, the tests run again in one batch on the first worker
+//    (`#mustRepeat`). The paused process then gets its exit code through the second FIFO, and the script continues.
+// 7. `script-results.ts` joins the results of the outer scheduler and the inner ones into one report.
+//
+// Invariants:
+// - The script decides what a verdict means. If it passes although tests have failed, as with `|| true`, the run
+//   reports these tests as skipped.
+// - Only the first worker's script counts. The output and the exit code of an assistant's script do not.
+// - An assistant passes a start only with the answer that the first worker has got, and only on its way to a start
+//   whose tests are running. So it never runs the steps after the last tests, such as a deployment.
+// - Starts correspond between workers and attempts if they have the same key: the folder, the command, and the number
+//   of earlier starts with both (`start.ts`).
+//
+// If an assistant is lost, the inner scheduler handles that like the loss of any test worker. If the first worker is
+// lost, the script runs again from its beginning on a replacement. The decisions about its starts are kept by their
+// keys, so finished tests run again only as in step 6. If `quorate test` dies, nothing is resumed: running workers end
+// with their shells, and the lease of the run's group removes the queued ones (`../workers/cluster-site.ts`).
+
 export interface ScriptRequest {
   /** The script as a command that runs whole. */
   readonly framework: Framework;
