@@ -5,6 +5,7 @@ import { finishSingleSignOn, isBackFromProvider } from './api/login.ts';
 import { onKeyChange } from './api/session-key.ts';
 import { setUser } from './api/user.ts';
 import { interceptLinkClicks, hasPathPrefix, pathSegments } from './routing/location.ts';
+import { manualPageAt } from './routing/manual-path.ts';
 import { App } from './shell/app.tsx';
 import { LoginPage, WaitingPage } from './shell/login.tsx';
 import { AREAS } from './shell/pages.ts';
@@ -21,6 +22,10 @@ async function start(): Promise<void> {
   // Under a path prefix the console does not start, because the API at the root of this host may be another cluster's.
   if (hasPathPrefix()) return notice?.removeAttribute('id');
   notice?.remove();
+  if (manualPageAt(location.pathname) !== null) {
+    const { Manual } = await import('./manual/manual.tsx');
+    return show(<Manual />);
+  }
   if (isBackFromProvider()) return finishSingleSignOn().catch((error: unknown) => show(<LoginPage error={error} />));
   if (await acceptHandover()) return location.reload();
   const check = await checkSession();

@@ -2,8 +2,9 @@ import { createHash } from 'node:crypto';
 import { globSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { type OutputChunk, type Plugin, rolldown } from 'rolldown';
+import { type OutputAsset, type OutputChunk, type Plugin, rolldown } from 'rolldown';
 import type { ConsoleBundle } from '../node/server/http/routes/console-files.ts';
+import { bundleManual } from './bundle-manual.ts';
 
 /** Bundles the web console for browsers. When this file is run as a program, it prints the bundle as JSON. */
 
@@ -20,7 +21,11 @@ const PACKAGE_STYLE = /^@import '([^']+)';$/gm;
 
 /** Returns the files of the console by name, each compressed with gzip and encoded in base64. */
 export async function bundleConsole(): Promise<ConsoleBundle> {
-  const chunks = await bundleScripts();
+  const output = await bundleScripts();
+  const chunks = output.filter((file) => file.type === 'chunk');
+  const images = output
+    .filter((file) => file.type === 'asset')
+    .map(({ fileName, source }) => ({ fileName, code: source }));
   const main = chunks.find(({ name, isEntry }) => isEntry && name === 'main');
   if (main === undefined) throw new Error('the bundle of the console has no main file');
   const style = hashedAsset('style', 'css', readStyles());
@@ -32,19 +37,19 @@ export async function bundleConsole(): Promise<ConsoleBundle> {
     ...[...importsOf(main, chunks)].map((name) => `<link rel="modulepreload" href="/ui/${name}" />`),
   ];
   const page = readFileSync(join(SOURCES, 'index.html'), 'utf8').replace('</head>', `${head.join('\n')}\n</head>`);
-  const files = [{ fileName: 'index.html', code: page }, style, icon, ...chunks];
+  const files = [{ fileName: 'index.html', code: page }, style, icon, ...chunks, ...images];
   return Object.fromEntries(
     files.map(({ fileName, code }) => [fileName, gzipSync(code, { level: 9 }).toString('base64')]),
   );
 }
 
-async function bundleScripts(): Promise<readonly OutputChunk[]> {
+async function bundleScripts(): Promise<readonly (OutputChunk | OutputAsset)[]> {
   await using bundle = await rolldown({
     cwd: ROOT,
     input: { main: 'console/main.tsx' },
     platform: 'browser',
     tsconfig: 'console/tsconfig.json',
-    plugins: [bundleWorkers()],
+    plugins: [bundleWorkers(), bundleManual()],
     // An import that is not found would otherwise fail only in the browser.
     onLog: (level, log, report) => report(log.code === 'UNRESOLVED_IMPORT' ? 'error' : level, log),
   });
@@ -56,7 +61,7 @@ async function bundleScripts(): Promise<readonly OutputChunk[]> {
     entryFileNames: 'assets/[name]-[hash].js',
     chunkFileNames: 'assets/[name]-[hash].js',
   });
-  return output.filter((file) => file.type === 'chunk');
+  return output;
 }
 
 /**

@@ -1,4 +1,5 @@
 import { useEffect, useState } from 'preact/hooks';
+import { manualPageAt } from './manual-path.ts';
 
 const ROOT = '/ui/';
 
@@ -63,6 +64,8 @@ export function interceptLinkClicks(): void {
     const href = link?.getAttribute('href') ?? '';
     const isPlain = event.button === 0 && !(event.metaKey || event.ctrlKey || event.shiftKey || event.altKey);
     if (event.defaultPrevented || !isPlain || !href.startsWith(ROOT) || link?.hasAttribute('target') === true) return;
+    // The manual is a separate application, which runs without a login.
+    if ((manualPageAt(href) === null) !== (manualPageAt(location.pathname) === null)) return;
     event.preventDefault();
     navigate(href);
   });

@@ -7,6 +7,7 @@ import { useQuery } from '../api/use-query.ts';
 import { can } from '../api/user.ts';
 import { pathTo } from '../routing/location.ts';
 import { Command, commandLine } from '../ui/command.tsx';
+import { WithManualLinks } from '../ui/manual-links.tsx';
 import { Loaded } from '../ui/problem.tsx';
 
 /** The explanation is polled, because a job's place in the queue changes with every other job, too often to follow. */
@@ -51,7 +52,8 @@ function Help({ remedy: { text, command, subject } }: { readonly remedy: WaitRem
   return (
     <>
       <p>
-        <span class="strong">What would help:</span> {text}. {subject !== undefined && <LinkTo {...subject} />}
+        <span class="strong">What would help:</span> <WithManualLinks text={text} />.{' '}
+        {subject !== undefined && <LinkTo {...subject} />}
       </p>
       {isUseful && command !== undefined && <Command text={commandLine(command)} />}
     </>

@@ -6,7 +6,7 @@ import { storedKey } from '../api/session-key.ts';
 import { useQuery } from '../api/use-query.ts';
 import { Field } from '../ui/action.tsx';
 import { Problem } from '../ui/problem.tsx';
-import { Brand } from './brand.tsx';
+import { Brand } from '../ui/brand.tsx';
 
 /**
  * Shows the login form, at the address of the page that the user wants.

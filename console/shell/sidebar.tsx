@@ -3,7 +3,8 @@ import { useState } from 'preact/hooks';
 import { logOut } from '../api/login.ts';
 import { currentUser } from '../api/user.ts';
 import { pathTo } from '../routing/location.ts';
-import { Brand } from './brand.tsx';
+import { manualPath } from '../routing/manual-path.ts';
+import { Brand } from '../ui/brand.tsx';
 import type { Area } from './pages.ts';
 import { ThemeChoice } from './theme.tsx';
 
@@ -44,6 +45,10 @@ export function Sidebar({ areas, current, onOpen }: SidebarProps): VNode {
             ))}
           </div>
         ))}
+        <div>
+          <small>Help</small>
+          <a href={manualPath()}>Manual</a>
+        </div>
       </nav>
       <div class="sidebar-foot">
         <div>

@@ -5,6 +5,8 @@ import { errorMessage } from '../../src/base/errors.ts';
 import { ApiError, UnreachableError } from '../../src/client/http/client-error.ts';
 import { isImportFailure, reloadForNewCode } from '../api/connection.ts';
 import type { Query } from '../api/use-query.ts';
+import { manualPath } from '../routing/manual-path.ts';
+import { WithManualLinks } from './manual-links.tsx';
 
 /** Replacements for those remedies of the error guide that suit only the command line, by error code. */
 const REMEDIES: Readonly<Record<string, string | null>> = {
@@ -22,9 +24,27 @@ export function Problem({ error }: { readonly error: unknown }): VNode {
   const message = errorMessage(error);
   return (
     <div class="notice bad" role="alert">
-      <p>{isImportFailure(error) ? 'a part of the console could not be loaded' : message}</p>
-      {remedy !== null && <p class="muted">{remedy}</p>}
+      <p>
+        <WithManualLinks text={isImportFailure(error) ? 'a part of the console could not be loaded' : message} />
+        {error instanceof ApiError && <ErrorLink error={error} />}
+      </p>
+      {remedy !== null && (
+        <p class="muted">
+          <WithManualLinks text={remedy} />
+        </p>
+      )}
     </div>
+  );
+}
+
+/** Links to the row of the manual that describes the exceeded limit, or else the error's code. */
+function ErrorLink({ error: { code, problem } }: { readonly error: ApiError }): VNode {
+  const page = problem.limit === undefined ? 'reference/errors' : 'reference/limits';
+  return (
+    <>
+      {' '}
+      (<a href={manualPath(page, `row-${problem.limit?.name ?? code}`)}>{code}</a>)
+    </>
   );
 }
 

@@ -103,7 +103,7 @@ export function whyInfeasible(
     const most = Math.max(0, ...runners.map((runner) => of(resourceBounds(runner))));
     if (amount <= most) continue;
     const isSize = SIZE_FIELDS.has(field) && clusterHas('sizesInRefusals');
-    const format = (value: number): string | number => (isSize ? exactSize(value) : value / perUnit);
+    const format = (value: number): string => `${isSize ? exactSize(value) : value / perUnit}`;
     return {
       message: `${none} has enough: the job requests ${format(amount)}, and the largest has ${format(most)}`,
       field,

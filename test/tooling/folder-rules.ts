@@ -68,7 +68,7 @@ export const PUBLIC_FILES: Readonly<Record<string, readonly string[]>> = {
 
 /** In these folders, a subfolder imports only those that come before it. */
 const ORDERS: Readonly<Record<string, readonly string[]>> = {
-  console: words('routing api ui logs pictures shared pages shell'),
+  console: words('routing api ui logs pictures shared pages manual shell'),
   src: words(`base async testing resources access content jobs projects space pools matching queue schedules backups state
     scheduling api client`),
   'node/server':

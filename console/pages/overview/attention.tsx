@@ -4,6 +4,7 @@ import { shortId } from '../../../src/base/object-names.ts';
 import { pipelineName } from '../../../src/api/wording/pipeline-number.ts';
 import { can } from '../../api/user.ts';
 import { pathTo } from '../../routing/location.ts';
+import { WithManualLinks } from '../../ui/manual-links.tsx';
 import { Section } from '../../ui/page.tsx';
 import { State } from '../../ui/state.tsx';
 import type { Situation } from './use-situation.ts';
@@ -134,7 +135,7 @@ export function Attention({ concerns }: { readonly concerns: readonly Concern[] 
       <p class="concern">
         <State state={tone === 'bad' ? 'problem' : 'warning'} tone={tone} isCompact />
         <span>
-          <a href={href}>{subject}</a> {text}
+          <a href={href}>{subject}</a> <WithManualLinks text={text} />
         </span>
       </p>
     ));

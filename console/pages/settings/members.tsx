@@ -7,6 +7,7 @@ import { client } from '../../api/client.ts';
 import { useQuery } from '../../api/use-query.ts';
 import { can } from '../../api/user.ts';
 import { Command } from '../../ui/command.tsx';
+import { WithManualLinks } from '../../ui/manual-links.tsx';
 import { Facts, Page, Section } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { State } from '../../ui/state.tsx';
@@ -48,7 +49,9 @@ function Cluster({ cluster }: { readonly cluster: ClusterView }): VNode {
   return (
     <>
       {warnings.map(({ code, detail }) => (
-        <p class={SEVERE_WARNINGS.has(code) ? 'notice bad' : 'notice warn'}>{shortenIds(detail)}</p>
+        <p class={SEVERE_WARNINGS.has(code) ? 'notice bad' : 'notice warn'}>
+          <WithManualLinks text={shortenIds(detail)} />
+        </p>
       ))}
       <Upgrade cluster={cluster} />
       <Facts
@@ -112,7 +115,7 @@ function Cluster({ cluster }: { readonly cluster: ClusterView }): VNode {
           <div class="panel stack wrapped">
             {[...Map.groupBy(notes.slice(warnings.length), ({ detail }) => detail)].map(([detail, same]) => (
               <p>
-                {shortenIds(detail)}{' '}
+                <WithManualLinks text={shortenIds(detail)} />{' '}
                 <small>{same.flatMap(({ member }) => (member === null ? [] : shortId(member))).join(', ')}</small>
               </p>
             ))}

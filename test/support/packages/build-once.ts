@@ -4,7 +4,7 @@ import { join } from 'node:path';
 
 const ROOT = join(import.meta.dirname, '../../..');
 const BUNDLES = join(ROOT, 'node_modules/.cache/quorate-bundles');
-const SOURCES = ['console', 'layers', 'node', 'raft', 'src', 'scripts', 'package.json', 'package-lock.json'];
+const SOURCES = ['console', 'docs', 'layers', 'node', 'raft', 'src', 'scripts', 'package.json', 'package-lock.json'];
 /** Longer than any run of the tests, which may still use the bundle of older sources. */
 const UNUSED_MS = 60 * 60_000;
 

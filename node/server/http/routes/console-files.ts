@@ -18,7 +18,7 @@ export const CONSOLE_INDEX_FILE = 'index.html';
 /** The root of the sources from which this node runs, or null in a bundle of the program. */
 const CHECKOUT = import.meta.filename.endsWith('.ts') ? join(import.meta.dirname, '../../../..') : null;
 
-const SOURCES = ['console', 'src'];
+const SOURCES = ['console', 'docs', 'src'];
 
 const BUNDLER_OPTIONS = { timeoutMs: 120_000, outputBytes: 64 * 2 ** 20 } as const;
 

@@ -7,6 +7,10 @@ import { makeMutant } from '../../../../support/mutant.ts';
 
 const PARTS = [
   'scripts/bundle-console.ts',
+  'scripts/bundle-manual.ts',
+  'scripts/read-manual.ts',
+  'console/routing/manual-path.ts',
+  'docs/README.md',
   'package.json',
   'tsconfig.json',
   'console/tsconfig.json',
