@@ -84,6 +84,27 @@ describe('a repository of Gitea', { ...needs('gitea', 'sandboxes'), timeout: 240
     expect(retried.stdout).toContain('| deployed');
   });
 
+  it('takes a played trigger job for a rollback only of the deployments before it', async () => {
+    const release = { when: 'manual', allow_failure: false, trigger: { include: 'child.yml', strategy: 'depend' } };
+    const gate = { script: 'true', rules: [{ exists: ['slow'], when: 'manual' }], allow_failure: false };
+    const deploy = { stage: 'deploy', script: 'echo deployed', environment: 'production' };
+    const repo = await connectNew(cluster(), gitea, 'played', { release });
+    const releaseOf = async (commit: string) => {
+      const { id } = await waitUntil('the manual job', async () => {
+        const { items } = await repo.client.pipelines.list({ commit });
+        return items.find(({ status }) => status === 'manual') ?? null;
+      });
+      await repo.quorate(['pipeline', 'play', 'release', id]);
+      return id;
+    };
+    const older = await releaseOf(repo.push('release', { slow: '', 'child.yml': JSON.stringify({ gate, deploy }) }));
+    repo.copy.git('rm', 'slow');
+    await releaseOf(repo.push('release', { quick: '' }));
+    expect((await repo.quorate(['pipeline', 'play', 'release > gate', older])).stdout).toContain('has begun or waits to deploy');
+    await repo.quorate(['pipeline', 'retry', 'release', older]);
+    expect((await repo.quorate(['pipeline', 'play', 'release > gate', older])).stdout).toContain('| deployed');
+  });
+
   it('lets a deployment wait for that of an older commit in its resource group', async () => {
     const deploy = { script: 'test ! -e slow || sleep 600', environment: 'production', resource_group: 'live' };
     const repo = await connectNew(cluster(), gitea, 'waits', { deploy });

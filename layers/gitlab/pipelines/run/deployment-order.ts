@@ -14,6 +14,8 @@ import type { StoredRun } from './stored-run.ts';
 // group runs them in that order. Only a job that waits for a time, as after the loss of its machine, can be passed in
 // its group. It is cancelled by whichever of the two pipelines notices the other.
 
+type JobPath = PipelineJobState['path'];
+
 /** A job that deploys another commit of the same ref to the same environment. */
 interface OtherDeployment {
   readonly isNewer: boolean;
@@ -25,24 +27,36 @@ interface OtherDeployment {
 export class DeploymentOrder {
   readonly #run: StoredRun;
   readonly #environment: string;
+  readonly #path: JobPath;
+  /**
+   * The job itself or a trigger job above it, if a user has started that by its name. This may be a rollback, so it may
+   * follow the newer deployments that were submitted before it.
+   */
+  readonly #requested: JobPath | undefined;
 
-  /** Returns null for a job that needs no ordering. A deployment that a user starts by name may be a rollback. */
+  /** Returns null for a job that needs no ordering. */
   static of(run: StoredRun, job: Pick<PipelineJobState, 'planned' | 'path' | 'generation'>): DeploymentOrder | null {
     const { planned, path, generation } = job;
     if (run.record.event === undefined || planned.environment?.action !== 'start') return null;
     // The name of a trigger job stands for the jobs of its child too, until one of these is retried again.
-    const plays = path.map((_, at) => run.decisions.played[hashJobPath(path.slice(0, at + 1))]);
-    const isByName = plays.some((play) => play?.isByName === true && play.generation === generation);
-    return planned.when === 'manual' || isByName ? null : new DeploymentOrder(run, planned.environment.name);
+    const isByName = (named: JobPath): boolean => {
+      const play = run.decisions.played[hashJobPath(named)];
+      return play?.isByName === true && play.generation === generation;
+    };
+    const requested = planned.when === 'manual' ? path : path.map((_, at) => path.slice(0, at + 1)).findLast(isByName);
+    return new DeploymentOrder(run, planned.environment.name, path, requested);
   }
 
-  private constructor(run: StoredRun, environment: string) {
+  private constructor(run: StoredRun, environment: string, path: JobPath, requested: JobPath | undefined) {
     this.#run = run;
     this.#environment = environment;
+    this.#path = path;
+    this.#requested = requested;
   }
 
   /** @throws Rejection `wrongState` if the deployment is outdated */
   async expectLatest(): Promise<void> {
+    if (this.#requested?.length === this.#path.length) return;
     const newer = (await this.#findOthers()).find(({ isNewer }) => isNewer);
     if (newer === undefined) return;
     const commit = newer.commit?.slice(0, SHORT_COMMIT_LENGTH);
@@ -59,7 +73,7 @@ export class DeploymentOrder {
     }
   }
 
-  /** Returns the deployments of other commits that wait or have started. */
+  /** Returns the deployments of other commits that wait or have started, except those that a rollback undoes. */
   async #findOthers(): Promise<readonly OtherDeployment[]> {
     const { client, group } = this.#run;
     const own = await client.pipelines.get(group.id);
@@ -73,7 +87,8 @@ export class DeploymentOrder {
       for await (const job of client.jobs.all({ group: id, label }))
         if (isDeployment(job) && (!isFinalView(job) || hasStarted(job))) found.push({ isNewer, commit, job });
     }
-    return found;
+    const requestedAt = (this.#requested && this.#run.submittedJob(this.#requested)?.submittedAt) ?? '';
+    return found.filter(({ isNewer, job }) => !isNewer || job.submittedAt > requestedAt);
   }
 }
 
