@@ -138,7 +138,9 @@ export class JobStarter {
     const access = this.#access;
     const spec = scriptSpec(start, { ...placement, access });
     const hasTags = start.job.tags.length > 0;
-    if (hasTags && placement.tags === 'require' && (await this.#needsStoppedWorker(spec)))
+    // A size that the job has declared must not move it away from the machines that have its tags.
+    const withUsualSize = (): JobSpec => scriptSpec({ ...start, usesDeclaredSize: false }, { ...placement, access });
+    if (hasTags && placement.tags === 'require' && (await this.#needsStoppedWorker(withUsualSize())))
       return await this.#startScript(start, { ...placement, tags: 'ignore' });
     try {
       await this.#run.submit(start, { ...spec, ...this.#extra });
@@ -157,7 +159,6 @@ export class JobStarter {
       const needsSandbox = spec.reuse !== undefined && spec.image === undefined && spec.reuse.system === undefined;
       if (needsSandbox && (isInfeasible(error) || forbids(error, 'isolation')))
         return await this.#startScript(start, { ...placement, lacksSandbox: true });
-      // A size that the job has declared must not move it away from the machines that have its tags.
       const mayBeTooLarge = start.usesDeclaredSize === true && !refusesConstraint(error);
       if (isInfeasible(error) && hasTags && placement.tags === 'require' && !mayBeTooLarge)
         return await this.#startScript(start, { ...placement, tags: 'ignore', lacksSandbox: false });

@@ -20,7 +20,7 @@ async function prepareJob(
   template: Pick<JobSpec, 'access'> = {},
   event: Record<string, string> = {},
   level?: number,
-  capacity?: object,
+  capacity?: object | ((spec: JobSpec) => object),
 ) {
   const predefined = Object.entries({ CI_COMMIT_BRANCH: 'main', ...event }).map(([key, value]) => ({ key, value }));
   const variables = { predefined, project: [], pipeline: [] };
@@ -37,7 +37,11 @@ async function prepareJob(
   });
   const run = {
     group: { project: 'default' },
-    client: { call: async () => capacity },
+    client: {
+      call: async (_route: string, { body }: { body: JobSpec }) =>
+        typeof capacity === 'function' ? capacity(body) : capacity,
+      projects: { get: async () => ({ declaredSizes: 'use' }) },
+    },
     record: {
       settings: { template, images: 'use', defaultImage: null, ...(capacity && { infeasible: 'refuse' }) },
       sources: `sha256:${'0'.repeat(64)}`,
@@ -119,6 +123,19 @@ it.each([
   const start = await prepareJob({ tags: ['fast'] }, accept, {}, {}, undefined, capacity);
   await start();
   expect(specs).toMatchObject([{ constraints }]);
+});
+
+it('a job keeps its tag if only its declared size needs a worker that has just stopped', async () => {
+  const specs: JobSpec[] = [];
+  const accept = (spec: JobSpec): null => {
+    specs.push(spec);
+    return null;
+  };
+  const job = { tags: ['fast'], variables: { KUBERNETES_MEMORY_REQUEST: '8Gi' } };
+  const capacity = ({ resources }: JobSpec) => ({ platforms: [], needsRestart: resources?.memory !== undefined });
+  const start = await prepareJob(job, accept, {}, {}, 6, capacity);
+  await start();
+  expect(specs).toMatchObject([{ constraints: ['fast == yes'], resources: { memory: expect.anything() } }]);
 });
 
 it.each([
