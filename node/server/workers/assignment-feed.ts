@@ -1,5 +1,6 @@
 import type { JobId, NodeId } from '../../../src/base/ids.ts';
 import type { Job, LiveJob } from '../../../src/jobs/job.ts';
+import { specWithRaisedMemory } from '../../../src/jobs/more-memory.ts';
 import { type ChangeEvent, type ClusterState, isLive, liveJobsOn, memoryRuleOf } from '../../../src/state/index.ts';
 import { clusterHas, levelOf } from '../../../src/state/tables/cluster-level.ts';
 import { imagesWantedBy } from '../../worker/index.ts';
@@ -170,7 +171,8 @@ export class AssignmentFeed {
     const names = [...(job.spec.secrets ?? []), ...imagesWantedBy(job).flatMap(({ credentials }) => credentials ?? [])];
     const traceparent = this.#dependencies.traceparent?.(job);
     return {
-      job,
+      // A worker before version 0.6 would not raise the memory of a retry itself.
+      job: { ...job, spec: specWithRaisedMemory(job.spec, job.past) },
       token: jobTokens.format({ id: job.id, attempt: job.current.attempt, worker: job.current.runner }),
       secrets: Object.fromEntries(names.map((name) => [name, revealSecret({ state, sealer }, { project, name })])),
       memoryRule: memoryRuleOf(state, queue),
