@@ -95,7 +95,7 @@ export function attemptLimit({ hosted, worker }: Pick<RunnerCapacity, 'hosted' |
 }
 
 /** Whether a runner could run a job with these requirements if it were idle, even if it is lost or draining now. */
-export function couldHold(runner: RunnerCapacity, wanted: JobRequirements): boolean {
+export function couldRun(runner: RunnerCapacity, wanted: JobRequirements): boolean {
   return fits(wanted.demand, resourceBounds(runner)) && meetsConstraints(runner, wanted);
 }
 

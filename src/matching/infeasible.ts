@@ -9,7 +9,7 @@ import { constraintsOnDevices, meetsConstraint, suitableDevices } from './device
 import {
   resourceBounds,
   type RunnerCapacity,
-  couldHold,
+  couldRun,
   demandsByResource,
   isOpenTo,
   withholdsDevices,
@@ -55,7 +55,7 @@ export function whyInfeasible(
     const { total, labels, devices } = declaredBy(pool);
     return { total, labels, ...(devices && clusterHas('assignedDevices') && { devices }) };
   };
-  const fitting = pools.filter((pool) => couldHold(machineOf(pool), wanted));
+  const fitting = pools.filter((pool) => couldRun(machineOf(pool), wanted));
   if (fitting.some((pool) => outlasts(pool, wanted, marginMs))) return null;
   const endsEarly = ({ labels, worker }: RunnerCapacity): boolean =>
     marginMs > 0 &&
@@ -63,7 +63,7 @@ export function whyInfeasible(
     'endsAt' in worker &&
     fitting.some(({ name }) => name === labels[POOL_LABEL]);
   const ofAnyProject = [...known];
-  if (ofAnyProject.some((runner) => couldHold(runner, wanted) && !endsEarly(runner))) return null;
+  if (ofAnyProject.some((runner) => couldRun(runner, wanted) && !endsEarly(runner))) return null;
   const [tooShort] = fitting;
   if (tooShort !== undefined) {
     const seconds = (tooShort.settings.lifetimeMs ?? 0) / 1000;

@@ -1,7 +1,7 @@
 import { LIMITS } from '../base/limits.ts';
 import type { Pool } from '../pools/pool.ts';
 import { offeredDevices } from '../resources/devices.ts';
-import { type RunnerCapacity, couldHold, demandsByResource, type JobRequirements } from './feasibility.ts';
+import { type RunnerCapacity, couldRun, demandsByResource, type JobRequirements } from './feasibility.ts';
 import { POOL_LABEL, servesProject } from './worker.ts';
 
 /** A job's requirements together with its timeout. A job without a timeout fits into any lifetime. */
@@ -42,7 +42,7 @@ export function outlasts(
 /** Returns the pools whose new machines could run a job with these requirements. */
 export function poolsFor(pools: Iterable<Pool>, wanted: PoolJobRequirements): Pool[] {
   return poolsServing(pools, wanted.project).filter(
-    (pool) => couldHold(declaredBy(pool), wanted) && outlasts(pool, wanted),
+    (pool) => couldRun(declaredBy(pool), wanted) && outlasts(pool, wanted),
   );
 }
 

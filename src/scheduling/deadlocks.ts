@@ -2,7 +2,7 @@ import type { JobId } from '../base/ids.ts';
 import type { LiveJob, QueuedJob, UnfinishedJob, WaitingJob } from '../jobs/job.ts';
 import { depthOf } from '../jobs/nesting.ts';
 import type { JobPlan } from '../jobs/plan.ts';
-import { couldHold, demandsByResource } from '../matching/feasibility.ts';
+import { couldRun, demandsByResource } from '../matching/feasibility.ts';
 import { classKey } from '../queue/job-classes.ts';
 import { NO_USE, withOneMore } from '../queue/use.ts';
 import { subtract } from '../resources/resources.ts';
@@ -171,7 +171,7 @@ export class Deadlocks {
     const hosts = hostsOf(this.#state, plan);
     for (const allocation of hostsFirst(hosts, this.#state.allocations.values())) {
       const { record } = allocation;
-      if (!couldHold(record, plan)) continue;
+      if (!couldRun(record, plan)) continue;
       const held = this.#stuckAt.get(record.id) ?? [];
       const free = held.reduce((left, job) => subtract(left, job.plan.demand), record.total);
       const lenders = held.filter((job) => depthOf(job) < depth);

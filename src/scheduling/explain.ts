@@ -8,7 +8,7 @@ import { type JobPlan, mayOutrank, outranks } from '../jobs/plan.ts';
 import { countPreemptions } from '../jobs/retry.ts';
 import {
   resourceBounds,
-  couldHold,
+  couldRun,
   demandsByResource,
   isOpenTo,
   attemptLimit,
@@ -269,7 +269,7 @@ function explainQueued(state: ClusterState, job: QueuedJob, now: Timestamp): Exp
     state: 'queued',
     ahead,
     runners: runners.length,
-    able: runners.filter(({ record }) => couldHold(record, plan)).length,
+    able: runners.filter(({ record }) => couldRun(record, plan)).length,
     fitting,
     reasons,
     obstacles,

@@ -18,7 +18,7 @@ import {
   isLive,
   projectSettingsOf,
   queueSettingsOf,
-  someRunnerCouldHold,
+  someRunnerCouldRun,
 } from '../state/index.ts';
 import {
   acceptsLoan,
@@ -279,7 +279,7 @@ export class Loans {
   }
 
   #hasOtherRunner(plan: JobPlan): boolean {
-    return someRunnerCouldHold(this.#state, plan, (record) => record.hosted === undefined && takesJobs(record));
+    return someRunnerCouldRun(this.#state, plan, (record) => record.hosted === undefined && takesJobs(record));
   }
 
   #count(plan: JobPlan, allocation: Allocation): void {

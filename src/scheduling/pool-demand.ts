@@ -4,7 +4,7 @@ import type { QueuedJob } from '../jobs/job.ts';
 import { depthOf } from '../jobs/nesting.ts';
 import type { JobPlan } from '../jobs/plan.ts';
 import { isLevelConstraint } from '../jobs/worker-level.ts';
-import { couldHold, demandsByResource, attemptLimit, takesJobs } from '../matching/feasibility.ts';
+import { couldRun, demandsByResource, attemptLimit, takesJobs } from '../matching/feasibility.ts';
 import { poolsFor } from '../matching/pool-fit.ts';
 import { isSuspect, meetsPrecautions } from '../matching/precaution.ts';
 import { hasTimeFor, servesProject } from '../matching/worker.ts';
@@ -84,7 +84,7 @@ export function buildPoolInput(state: ClusterState, now: Timestamp, history = ne
     const runsOn = (id: string): boolean => {
       const at = state.allocations.get(id as NodeId);
       return (
-        at !== undefined && couldHold(at.record, plan) && hasTimeFor(at.record, plan, now) && meetsPrecautions(at, plan)
+        at !== undefined && couldRun(at.record, plan) && hasTimeFor(at.record, plan, now) && meetsPrecautions(at, plan)
       );
     };
     // Jobs that can run nowhere at present must not use up the limits of the others.

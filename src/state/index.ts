@@ -6,7 +6,7 @@ export { type Capacity, mayGrow, type PlatformCapacity, roomInPools } from './ad
 export { isAttemptEnd } from './admission/field-checks.ts';
 export { type LimitFill, type KeptContent, type LimitUse, needsWarning, usedPart } from './admission/limit-uses.ts';
 export { limitJob } from './admission/limited-jobs.ts';
-export { demandOverLimit, someRunnerCouldHold } from './admission/planning.ts';
+export { demandOverLimit, someRunnerCouldRun } from './admission/planning.ts';
 export { sizesOfName, storageOf } from './admission/quotas.ts';
 export type { ChangeEvent } from './apply.ts';
 export { activeBackupSchedule, lastBackupsOf } from './cluster/backups.ts';

@@ -2,7 +2,7 @@ import type { NodeId } from '../../../src/base/ids.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import type { GitlabConnection } from '../rules/connection.ts';
 import { type JobPlan, planOf } from '../../../src/jobs/plan.ts';
-import { couldHold, attemptLimit, takesJobs } from '../../../src/matching/feasibility.ts';
+import { couldRun, attemptLimit, takesJobs } from '../../../src/matching/feasibility.ts';
 import { poolsFor } from '../../../src/matching/pool-fit.ts';
 import { decideScaling } from '../../../src/pools/decide.ts';
 import type { ClassOutlook, PoolInput, WaitingClass } from '../../../src/pools/decision.ts';
@@ -78,7 +78,7 @@ function sendersOfUnqueued(state: ClusterState, now: Timestamp): GitlabConnectio
     .flatMap(({ connection }) => gitlab.connections.get(connection) ?? []);
 }
 
-/** Returns whether a runner could hold one of the queued jobs. The others take no room, however long they wait. */
+/** Returns whether a runner could run one of the queued jobs. The others take no room, however long they wait. */
 function fitsAnyQueuedJob({ queue, runners }: ClusterState): boolean {
   const usable = [...runners.values().filter(takesJobs)];
   return queue.queues
@@ -86,7 +86,7 @@ function fitsAnyQueuedJob({ queue, runners }: ClusterState): boolean {
     .flatMap(({ lanes }) => lanes.values())
     .flatMap(({ classes }) => classes.values())
     .flatMap(({ jobs }) => jobs.head(1))
-    .some(({ plan }) => usable.some((runner) => couldHold(runner, plan)));
+    .some(({ plan }) => usable.some((runner) => couldRun(runner, plan)));
 }
 
 function isWithinLimits(state: ClusterState, plan: JobPlan, ahead: readonly JobPlan[]): boolean {
@@ -112,7 +112,7 @@ function classOf(state: ClusterState, plan: JobPlan, key: string, since: Timesta
   const pools = poolsFor(state.pools.values(), plan).map(({ name }) => name);
   const runsOn = (id: string): boolean => {
     const runner = state.runners.get(id as NodeId);
-    return runner !== undefined && couldHold(runner, plan);
+    return runner !== undefined && couldRun(runner, plan);
   };
   return { key, demand: plan.demand, jobs: 1, since, pools, mismatches: [], runsOn };
 }

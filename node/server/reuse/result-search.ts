@@ -8,7 +8,7 @@ import { keepOutputsUntil } from '../../../src/jobs/outputs-retention.ts';
 import { dependsOnMachine, maxAgeMsOf, systemAt, whyNotReusable } from '../../../src/jobs/reusable-job.ts';
 import type { Miss, ResultKey } from '../../../src/jobs/reuse.ts';
 import { poolsFor } from '../../../src/matching/pool-fit.ts';
-import { type ClusterState, isLive, type RunnerRecord, someRunnerCouldHold } from '../../../src/state/index.ts';
+import { type ClusterState, isLive, type RunnerRecord, someRunnerCouldRun } from '../../../src/state/index.ts';
 import type { LogLocationRecord } from '../../../src/state/member.ts';
 import type { ReuseContent } from '../../blobs/index.ts';
 import type { LastRuns } from './last-runs.ts';
@@ -90,7 +90,7 @@ export class ResultSearch {
     const hasSystem = (runner: RunnerRecord): boolean => runner.state !== 'lost' && systemAt(runner, spec) === system;
     const hasConfirmed = (runner: RunnerRecord): boolean => hasSystem(runner) && runner.registeredAt >= startedAt;
     const isInDoubt = (): boolean =>
-      someRunnerCouldHold(replica.state, plan, hasSystem) && !someRunnerCouldHold(replica.state, plan, hasConfirmed);
+      someRunnerCouldRun(replica.state, plan, hasSystem) && !someRunnerCouldRun(replica.state, plan, hasConfirmed);
     let leftMs = dependsOnMachine(spec) ? Math.min(SYSTEM_WAIT_MS, this.#doubtsUntil - now()) : 0;
     for (; leftMs > 0 && isInDoubt(); leftMs -= POLL_MS) await sleep(POLL_MS);
   }
@@ -107,8 +107,8 @@ export class ResultSearch {
     const isOffered = (runner: RunnerRecord): boolean => runner.state === 'ready' || !dependsOnMachine(spec);
     const hasSystem = (one: RunnerRecord): boolean =>
       isPresent(one) && isOffered(one) && systemAt(one, spec) === system;
-    if (someRunnerCouldHold(state, plan, hasSystem)) return true;
-    if (dependsOnMachine(spec) || someRunnerCouldHold(state, plan, isPresent)) return false;
+    if (someRunnerCouldRun(state, plan, hasSystem)) return true;
+    if (dependsOnMachine(spec) || someRunnerCouldRun(state, plan, isPresent)) return false;
     const [os = '', arch = ''] = system.split('/');
     const pools = poolsFor(state.pools.values(), plan).map(({ settings }) => settings.machine.labels);
     return pools.length === 0 || pools.some((labels) => systemAt({ labels: { os, arch, ...labels } }, spec) === system);

@@ -5,7 +5,7 @@ import { isolationOf } from '../../jobs/isolation.ts';
 import type { JobPlan } from '../../jobs/plan.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
 import { requestedKinds, suitableDevices } from '../../matching/device-choice.ts';
-import { accepts, couldHold, demandsByResource, attemptLimit, takesJobs } from '../../matching/feasibility.ts';
+import { accepts, couldRun, demandsByResource, attemptLimit, takesJobs } from '../../matching/feasibility.ts';
 import { whyInfeasible } from '../../matching/infeasible.ts';
 import { declaredBy, jobsOnMachine, poolsFor, type PoolJobRequirements } from '../../matching/pool-fit.ts';
 import { hasTimeFor } from '../../matching/worker.ts';
@@ -90,7 +90,7 @@ export function capacityFor(
     const { runners = 0, jobs = 0, devices = [], contended = false } = platforms.get(`${os} ${arch}`) ?? {};
     const shared = kinds.length > 0 && {
       devices: devices.concat(kinds.flatMap((kind) => labelsOfSuitable(runner, plan, kind))),
-      contended: contended || rivals.some((rival) => couldHold(runner, rival)),
+      contended: contended || rivals.some((rival) => couldRun(runner, rival)),
     };
     platforms.set(`${os} ${arch}`, { os, arch, runners: runners + 1, jobs: jobs + held, ...shared });
   }
@@ -105,7 +105,7 @@ export function capacityFor(
   }
   return {
     platforms: [...platforms.values()].sort((a, b) => b.jobs - a.jobs),
-    restarting: restarting.filter((worker) => couldHold(worker, plan)),
+    restarting: restarting.filter((worker) => couldRun(worker, plan)),
     needsRestart: restarting.length > 0 && whyInfeasible(state.runners.values(), plan, state.pools.values()) !== null,
   };
 }

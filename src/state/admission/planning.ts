@@ -10,7 +10,7 @@ import { DEFAULT_NAME, type JobPlan, planOf, sharePlan } from '../../jobs/plan.t
 import type { QueueLimits } from '../../jobs/queue-settings.ts';
 import { dependsOnMachine } from '../../jobs/reusable-job.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
-import { couldHold, takesJobs, type JobRequirements } from '../../matching/feasibility.ts';
+import { couldRun, takesJobs, type JobRequirements } from '../../matching/feasibility.ts';
 import { type Infeasible, whyInfeasible } from '../../matching/infeasible.ts';
 import { outlasts } from '../../matching/pool-fit.ts';
 import { limitInTheWay, NO_USE } from '../../queue/use.ts';
@@ -93,7 +93,7 @@ function avoidRunners(state: ClusterState, spec: JobSpec): JobSpec | Refusal {
   const narrowed = { ...spec, constraints: [...new Set([...(spec.constraints ?? []), ...added])] };
   const plan = planOrRefuse(narrowed);
   if (isRefusal(plan)) return plan;
-  return someRunnerCouldHold(state, plan, takesJobs) ? narrowed : spec;
+  return someRunnerCouldRun(state, plan, takesJobs) ? narrowed : spec;
 }
 
 const isTimeOrNull = orNull(isTime);
@@ -152,8 +152,8 @@ function isValidPlan(plan: JobPlan): boolean {
 /** Returns why no runner or pool could ever run a job, or null if one could. */
 export function whyNoMachine(state: ClusterState, plan: JobPlan, now: Timestamp): Infeasible | null {
   const isInTime = !clusterHas(state, 'lifetimeMargin') || state.pools.values().every((pool) => outlasts(pool, plan));
-  if (isInTime && someRunnerCouldHold(state, plan)) return null;
-  if (restartingWorkers(state.cluster, now).some((worker) => couldHold(worker, plan))) return null;
+  if (isInTime && someRunnerCouldRun(state, plan)) return null;
+  if (restartingWorkers(state.cluster, now).some((worker) => couldRun(worker, plan))) return null;
   return whyInfeasible(state.runners.values(), plan, state.pools.values(), (feature) => clusterHas(state, feature));
 }
 
@@ -167,17 +167,17 @@ const FEW = 32;
  * Returns whether any runner meets the condition and could run a job with these requirements if it were idle. The cache
  * of earlier matches only decides where the search begins, so all replicas get the same answer.
  */
-export function someRunnerCouldHold(
+export function someRunnerCouldRun(
   { runners, runnerIndex, recentlyFound }: ClusterState,
   wanted: JobRequirements,
   condition: (runner: RunnerRecord) => boolean = () => true,
 ): boolean {
-  const holds = (runner: RunnerRecord | undefined): boolean =>
-    runner !== undefined && condition(runner) && couldHold(runner, wanted);
-  if (runners.size <= FEW) return runners.values().some(holds);
-  if (recentlyFound.some((id) => holds(runners.get(id)))) return true;
-  if (runnerIndex.labelled(wanted, FEW)?.some(({ record }) => holds(record)) === true) return true;
-  const found = runners.values().find(holds);
+  const isSuitable = (runner: RunnerRecord | undefined): boolean =>
+    runner !== undefined && condition(runner) && couldRun(runner, wanted);
+  if (runners.size <= FEW) return runners.values().some(isSuitable);
+  if (recentlyFound.some((id) => isSuitable(runners.get(id)))) return true;
+  if (runnerIndex.labelled(wanted, FEW)?.some(({ record }) => isSuitable(record)) === true) return true;
+  const found = runners.values().find(isSuitable);
   if (found !== undefined && recentlyFound.unshift(found.id) > FEW) recentlyFound.pop();
   return found !== undefined;
 }

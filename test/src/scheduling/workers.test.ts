@@ -2,14 +2,14 @@ import { describe, expect, it } from 'vitest';
 import type { NodeId, TokenId } from '../../../src/base/ids.ts';
 import { planOf } from '../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
-import { accepts, couldHold } from '../../../src/matching/feasibility.ts';
+import { accepts, couldRun } from '../../../src/matching/feasibility.ts';
 import type { WorkerRunner } from '../../../src/matching/worker.ts';
 import { Deadlocks } from '../../../src/scheduling/deadlocks.ts';
 import { followOn } from '../../../src/scheduling/follow-on.ts';
 import { needOf } from '../../../src/scheduling/need.ts';
 import { placeOne, schedule, scheduleRound } from '../../../src/scheduling/place.ts';
 import { shortfallOf, shortfallsIn } from '../../../src/scheduling/shortfalls.ts';
-import { someRunnerCouldHold } from '../../../src/state/admission/planning.ts';
+import { someRunnerCouldRun } from '../../../src/state/admission/planning.ts';
 import { apply } from '../../../src/state/apply.ts';
 import { finishLoading, loadRecord } from '../../../src/state/loading.ts';
 import { checkPlacement } from '../../../src/state/placement/placement.ts';
@@ -263,7 +263,7 @@ it('the indexes agree with a comparison of all workers while these and their job
       expect(all.filter(({ id }) => checkPlacement(state, job, { runner: id, incarnation: I1 }) === null)).toEqual([]);
     }
     const plan = planOf({ ...anySpec(), timeout: undefined });
-    expect(someRunnerCouldHold(state, plan)).toBe(all.some((record) => couldHold(record, plan)));
+    expect(someRunnerCouldRun(state, plan)).toBe(all.some((record) => couldRun(record, plan)));
     const need = needOf(state, { ...plan, key: JSON.stringify([plan.demand, plan.constraints]) }, plan);
     const kept = shortfallsIn(state.runnerIndex)(need);
     const able = state.allocationList.filter(({ record }) => accepts(record, plan));

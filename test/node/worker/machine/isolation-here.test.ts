@@ -6,7 +6,7 @@ import {
   isolationsHere,
 } from '../../../../node/worker/machine/isolation-here.ts';
 import { planOf } from '../../../../src/jobs/plan.ts';
-import { couldHold } from '../../../../src/matching/feasibility.ts';
+import { couldRun } from '../../../../src/matching/feasibility.ts';
 import { whyInfeasible } from '../../../../src/matching/infeasible.ts';
 
 const total = { cpuMilli: 4000, memoryBytes: 2 ** 40, gpu: 0, diskBytes: 2 ** 40, custom: {} };
@@ -42,9 +42,9 @@ it('determines whether a machine can run jobs with the default isolation', () =>
 
 it('selects runners by their labels, and names what none of them offers', () => {
   const runner = { total, labels: isolationLabels(['process', 'sandbox']) };
-  expect(couldHold(runner, planOf({ command }))).toBe(true);
-  expect(couldHold(runner, planOf({ command, isolation: 'sandbox' }))).toBe(true);
-  expect(couldHold(runner, planOf({ command, image: 'debian:12' }))).toBe(false);
+  expect(couldRun(runner, planOf({ command }))).toBe(true);
+  expect(couldRun(runner, planOf({ command, isolation: 'sandbox' }))).toBe(true);
+  expect(couldRun(runner, planOf({ command, image: 'debian:12' }))).toBe(false);
   expect(whyInfeasible([runner], planOf({ command, image: 'debian:12' }))).toEqual({
     message: 'none of the 1 runners offers the isolation "image"',
     field: 'image',

@@ -13,7 +13,7 @@ import type { TokenId } from '../../../../src/base/ids.ts';
 import { isRefusal } from '../../../../src/base/refusal.ts';
 import { planOf } from '../../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
-import { couldHold } from '../../../../src/matching/feasibility.ts';
+import { couldRun } from '../../../../src/matching/feasibility.ts';
 import { identify } from '../../../../src/state/access/permissions.ts';
 import { decodeRecord, encodeRecord } from '../../../../src/state/codec.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
@@ -119,7 +119,7 @@ function tryAll(replica: TestReplica, principal: Principal): ReadonlySet<string>
   const runs = jobs.flatMap((spec, n) => {
     if (results[n]?.ok !== true) return [];
     const plan = planOf(replica.job(first + n).spec);
-    const able = POOLS.filter((pool) => couldHold({ total: amounts(), labels: { pool, ...ISOLATED } }, plan));
+    const able = POOLS.filter((pool) => couldRun({ total: amounts(), labels: { pool, ...ISOLATED } }, plan));
     return able.map((pool) => `${JSON.stringify(spec)} in the pool ${pool}`);
   });
   const commands = PROJECTS.flatMap((project): Command[] => [
