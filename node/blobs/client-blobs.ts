@@ -7,7 +7,7 @@ import {
   type BlobPart,
   type BlobPutOptions,
   type BlobStore,
-  type HeldBlob,
+  type BufferedBlob,
   NO_RETENTION,
   type OpenBlob,
   type PartResult,
@@ -87,7 +87,7 @@ export class ClientBlobs implements BlobStore {
   }
 
   /** Stores a batch of small blobs: see `ClusterStore.putMany`. */
-  async putMany(blobs: readonly HeldBlob[], options: BatchPutOptions): Promise<readonly Stored[]> {
+  async putMany(blobs: readonly BufferedBlob[], options: BatchPutOptions): Promise<readonly Stored[]> {
     return await this.#replication.cluster.putMany(blobs, options);
   }
 

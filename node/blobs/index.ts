@@ -4,7 +4,7 @@ export {
   type BlobPart,
   type BlobStore,
   type BulkAddresses,
-  type HeldBlob,
+  type BufferedBlob,
   NO_RETENTION,
   type PartResult,
   type PutRequest,

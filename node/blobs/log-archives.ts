@@ -46,7 +46,7 @@ export const STORE_LOGS_LIMITS = {
   /** An archive is closed when it reaches this size; a larger log gets an archive of its own. */
   archiveBytes: 4 * 1024 * KIB,
   /** Outputs up to this size are read once. Larger ones are read twice: for the hash and for the put. */
-  heldBytes: 16 * KIB,
+  bufferedBytes: 16 * KIB,
   /** The number of logs that are archived before the thread yields to other work. */
   logsPerTurn: 64,
 } as const;
@@ -99,7 +99,7 @@ export async function storeLogs(folder: string, attempts: readonly AttemptKey[],
 
 /**
  * Returns the archive of one short log. Returns null if the attempt has no output here, if one of its two streams
- * exceeds `heldBytes`, or if the archive exceeds `maxBytes`.
+ * exceeds `bufferedBytes`, or if the archive exceeds `maxBytes`.
  */
 export function readShortLog(
   folder: string,
@@ -152,7 +152,7 @@ function readMarks({ times }: AttemptLayout): readonly OutputMark[] {
 function prepareSegment(layout: AttemptLayout, { stream, size }: OutputExtent): readonly Segment[] {
   if (size === 0) return [];
   const segment = { path: layout[stream], size };
-  return [size > STORE_LOGS_LIMITS.heldBytes ? segment : Buffer.concat([...readChunks(segment)])];
+  return [size > STORE_LOGS_LIMITS.bufferedBytes ? segment : Buffer.concat([...readChunks(segment)])];
 }
 
 async function hashSegments(segments: readonly Segment[]) {

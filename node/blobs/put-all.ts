@@ -3,7 +3,7 @@ import { Rejection } from '../../src/base/errors.ts';
 import { LIMITS } from '../../src/base/limits.ts';
 import { formatName } from '../../src/content/cas/digest.ts';
 import { BadFrame, PeerFrameDecoder } from '../platform/libp2p/framing.ts';
-import type { HeldBlob } from './api/blob-store.ts';
+import type { BufferedBlob } from './api/blob-store.ts';
 import { digester } from './bytes/blob-hash.ts';
 import { BLOB_LIMITS } from './bytes/limits.ts';
 
@@ -17,12 +17,15 @@ const BATCHES_AT_ONCE = 2;
  */
 export async function putAll(
   source: AsyncIterable<Uint8Array>,
-  putMany: (blobs: readonly HeldBlob[]) => Promise<unknown>,
+  putMany: (blobs: readonly BufferedBlob[]) => Promise<unknown>,
 ): Promise<readonly string[]> {
   const digestOf = await digester('sha256');
   const names: string[] = [];
   await forEachAtOnce(batchesIn(source), BATCHES_AT_ONCE, async (batch) => {
-    const blobs = batch.map((bytes): HeldBlob => ({ name: { function: 'sha256', hash: digestOf(bytes).hash }, bytes }));
+    const blobs = batch.map((bytes): BufferedBlob => ({
+      name: { function: 'sha256', hash: digestOf(bytes).hash },
+      bytes,
+    }));
     for (const { name } of blobs) names.push(formatName(name));
     await putMany(blobs);
   });

@@ -38,8 +38,8 @@ export function createLightFetch(env: Readonly<Record<string, string | undefined
   const hasProxy = Boolean(env['http_proxy']) || Boolean(env['HTTP_PROXY']);
   return async (url, init) => {
     const { method, headers, signal, body = '' } = init;
-    const isHeld = typeof body === 'string' || body instanceof Uint8Array;
-    if (hasProxy || !isHeld || !url.startsWith('http:')) return await fetch(url, init);
+    const isBuffered = typeof body === 'string' || body instanceof Uint8Array;
+    if (hasProxy || !isBuffered || !url.startsWith('http:')) return await fetch(url, init);
     const isSmall = Buffer.byteLength(body) <= BODY_BYTES_MAX;
     if (!isSmall && !REPEATABLE.test(url)) return await fetch(url, init);
     signal.throwIfAborted();

@@ -4,7 +4,7 @@ import type { CallOptions } from '../../src/client/http/calls.ts';
 import { LENGTH_BYTES } from '../../src/client/resources/blobs-client.ts';
 import { type Digest, formatName } from '../../src/content/cas/digest.ts';
 import { BLOB_LIMITS } from '../blobs/bytes/index.ts';
-import { type FileHolder, type KnownDigests, type ScannedEntry, treeOf } from '../blobs/trees/index.ts';
+import { type FileBuffer, type KnownDigests, type ScannedEntry, treeOf } from '../blobs/trees/index.ts';
 import { putBlobsFromMemory, sendMissing } from './upload-folder.ts';
 
 /** The number of batches that may be in flight while the next one is read. */
@@ -28,7 +28,7 @@ export async function uploadTree(
   { onSent = () => undefined, known, ...call }: UploadTreeOptions = {},
 ): Promise<string> {
   let sent = 0;
-  const holder = new SentBatches(async (files) => {
+  const fileBuffer = new SentBatches(async (files) => {
     const missing = new Set(
       await client.blobs.missing(
         files.map(({ digest }) => formatName(digest)),
@@ -41,13 +41,13 @@ export async function uploadTree(
     sent += lacking.length;
     onSent(sent, null);
   });
-  const { root, files, directories } = await treeOf(scanned, { holder, known }).catch(async (error: unknown) => {
-    await holder.settled();
+  const { root, files, directories } = await treeOf(scanned, { fileBuffer, known }).catch(async (error: unknown) => {
+    await fileBuffer.settled();
     throw error;
   });
-  await holder.settled();
-  await holder.pause();
-  const rest = new Map([...files].filter(([hash]) => !holder.passedOn.has(hash)));
+  await fileBuffer.settled();
+  await fileBuffer.pause();
+  const rest = new Map([...files].filter(([hash]) => !fileBuffer.passedOn.has(hash)));
   const before = sent;
   await sendMissing(
     client,
@@ -57,7 +57,7 @@ export async function uploadTree(
   return formatName(root);
 }
 
-interface HeldFile {
+interface BufferedFile {
   readonly digest: Digest;
   readonly bytes: Uint8Array;
 }
@@ -66,18 +66,18 @@ interface HeldFile {
  * Collects small files in buffers that have the format of a batch upload, and sends each batch when it is full. The
  * last batch is not sent: its files stay in memory, and `uploadTree` sends them with the remaining blobs.
  */
-class SentBatches implements FileHolder {
+class SentBatches implements FileBuffer {
   /** The hashes of the files that were passed to `send`. Their memory is reused. */
   readonly passedOn = new Set<string>();
-  readonly #send: (files: readonly HeldFile[]) => Promise<void>;
+  readonly #send: (files: readonly BufferedFile[]) => Promise<void>;
   readonly #sending = new Set<Promise<unknown>>();
   readonly #errors: unknown[] = [];
   readonly #spare: Buffer[] = [];
   #buffer: Buffer = Buffer.allocUnsafeSlow(BLOB_LIMITS.batchBytes);
   #used = 0;
-  #files: HeldFile[] = [];
+  #files: BufferedFile[] = [];
 
-  constructor(send: (files: readonly HeldFile[]) => Promise<void>) {
+  constructor(send: (files: readonly BufferedFile[]) => Promise<void>) {
     this.#send = send;
   }
 

@@ -48,7 +48,7 @@ import {
   encodeProposal,
   encodeRecord,
 } from '../../src/state/codec.ts';
-import { heldBlobs } from '../node/blobs/support.ts';
+import { bufferedBlobs } from '../node/blobs/support.ts';
 import { FakeBlobs } from '../node/server/http/fake-blobs.ts';
 import { configuration, data, meta } from '../node/server/storage/log-builders.ts';
 import { jobId, job } from '../node/server/storage/state-builders.ts';
@@ -237,7 +237,7 @@ describeParsers([
     samples: [BULK_PROTOCOL.encode({ kind: 'have', names: [`sha256:${BLOB.hash}`], keepMs: 5 })],
     parse: BULK_PROTOCOL.decode,
   },
-  { name: 'the table of a pack', samples: [encodePackTable(heldBlobs(3, 10)).start], parse: decodePackTable },
+  { name: 'the table of a pack', samples: [encodePackTable(bufferedBlobs(3, 10)).start], parse: decodePackTable },
   { name: 'the head of a blob', samples: [BLOB_HEAD.encode({ size: 7 })], parse: BLOB_HEAD.decode },
   {
     name: 'a part of a log',

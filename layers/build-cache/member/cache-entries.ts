@@ -98,7 +98,7 @@ export class CacheEntries {
   async #openVerified(digest: Digest, signal: AbortSignal): Promise<AsyncIterable<Uint8Array>> {
     const { blobs } = this.#dependencies;
     const { stream } = await blobs.open(digest);
-    if (digest.size <= CACHE_LIMITS.heldBytes) return singleChunk(Buffer.concat(await Array.fromAsync(stream)));
+    if (digest.size <= CACHE_LIMITS.bufferedBytes) return singleChunk(Buffer.concat(await Array.fromAsync(stream)));
     for await (const _ of stream) signal.throwIfAborted();
     return holdBackLastChunk((await blobs.open(digest)).stream);
   }

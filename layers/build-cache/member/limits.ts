@@ -11,7 +11,7 @@ export const CACHE_LIMITS = {
   /** The maximum size of the headers that are stored with an entry. */
   cacheHeaderBytes: KIB,
   /** Content up to this size stays in memory between its verification and the answer. Larger content is read twice. */
-  heldBytes: 1024 * KIB,
+  bufferedBytes: 1024 * KIB,
 } as const;
 
 /** @throws Rejection `tooLarge` */

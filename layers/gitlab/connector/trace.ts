@@ -109,7 +109,7 @@ export async function* batchLogChunks(
   next.catch(() => undefined);
   try {
     for (;;) {
-      const held: Uint8Array[] = [];
+      const buffered: Uint8Array[] = [];
       let size = 0;
       const over = new AbortController();
       const due = sleepOrAbort(pauseMs(), { signal: over.signal }).then(() => null);
@@ -118,10 +118,10 @@ export async function* batchLogChunks(
           const got = await Promise.race([next, due]);
           if (got === null) break;
           if (got.done === true) {
-            if (size > 0) yield Buffer.concat(held);
+            if (size > 0) yield Buffer.concat(buffered);
             return;
           }
-          held.push(got.value);
+          buffered.push(got.value);
           size += got.value.length;
           next = iterator.next();
           // The error is not lost: it is thrown where the promise is awaited.
@@ -130,7 +130,7 @@ export async function* batchLogChunks(
       } finally {
         over.abort();
       }
-      yield Buffer.concat(held);
+      yield Buffer.concat(buffered);
     }
   } finally {
     // This is not awaited, because a log that is followed returns only once something is written.

@@ -2,7 +2,7 @@ import type { BlobName, Digest, WantedBlob } from '../../../src/content/cas/dige
 import type { BlobRange } from '../bytes/blob-bytes.ts';
 
 /** A blob in memory. Its bytes have been checked against its name. */
-export interface HeldBlob {
+export interface BufferedBlob {
   readonly name: BlobName;
   readonly bytes: Uint8Array;
 }

@@ -5,7 +5,7 @@ import { SharedTasks } from '../../../src/async/shared-tasks.ts';
 import { sleepOrAbort } from '../../../src/async/sleep.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { formatName } from '../../../src/content/cas/digest.ts';
-import type { HeldBlob } from '../api/blob-store.ts';
+import type { BufferedBlob } from '../api/blob-store.ts';
 import { type BlobRange, concat } from '../bytes/blob-bytes.ts';
 import { areIntact } from '../bytes/blob-hash.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
@@ -74,7 +74,7 @@ export class BucketReader {
    */
   async readFromPacks(
     entries: readonly CatalogEntry[],
-  ): Promise<readonly (CatalogEntry & HeldBlob & { bytes: Bytes })[]> {
+  ): Promise<readonly (CatalogEntry & BufferedBlob & { bytes: Bytes })[]> {
     const read: (CatalogEntry & { bytes: Bytes })[] = [];
     await forEachAtOnce(
       Map.groupBy(entries, ({ object }) => object),

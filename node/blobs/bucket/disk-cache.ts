@@ -4,7 +4,7 @@ import { sleep } from '../../../src/async/sleep.ts';
 import { assert, Fault } from '../../../src/base/errors.ts';
 import { type Evidence, type BlobVerdict, verdictOn } from '../../../src/space/verdict.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
-import { type HeldBlob, NO_RETENTION } from '../api/blob-store.ts';
+import { type BufferedBlob, NO_RETENTION } from '../api/blob-store.ts';
 import type { BucketFailure } from '../api/bucket.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { Shortage } from '../bytes/space.ts';
@@ -124,7 +124,7 @@ export class DiskCache {
   }
 
   /** Copies blobs of packs to the disk in the background. */
-  keep(blobs: readonly (CatalogEntry & HeldBlob)[]): void {
+  keep(blobs: readonly (CatalogEntry & BufferedBlob)[]): void {
     const { local } = this.#dependencies;
     for (const [project, own] of Map.groupBy(blobs, projectOf)) {
       // The bytes are copied, because the reader may transfer its buffers to another thread.

@@ -5,7 +5,7 @@ import { singleChunk } from '../../platform/streams/single-chunk.ts';
 import type {
   Acknowledge,
   BatchPutOptions,
-  HeldBlob,
+  BufferedBlob,
   OpenBlob,
   BlobPutOptions,
   Retention,
@@ -89,8 +89,8 @@ export class ClusterStore {
    * Stores and replicates several blobs. The small ones share one write, and one request to each member.
    * @throws as `LocalStore.putMany`
    */
-  async putMany(blobs: readonly HeldBlob[], options: BatchPutOptions): Promise<readonly Stored[]> {
-    const large = new Map<HeldBlob, Stored>();
+  async putMany(blobs: readonly BufferedBlob[], options: BatchPutOptions): Promise<readonly Stored[]> {
+    const large = new Map<BufferedBlob, Stored>();
     for (const blob of blobs) {
       const { length: size } = blob.bytes;
       if (size <= this.#options.limits.shortBytes) continue;
@@ -101,7 +101,7 @@ export class ClusterStore {
     return blobs.flatMap((blob) => large.get(blob) ?? small.next().value ?? []);
   }
 
-  async #putSmall(blobs: readonly HeldBlob[], options: BatchPutOptions): Promise<readonly Stored[]> {
+  async #putSmall(blobs: readonly BufferedBlob[], options: BatchPutOptions): Promise<readonly Stored[]> {
     const { local, peers, durability } = this.#dependencies;
     if (blobs.length === 0) return [];
     return await this.#write(async () => {
@@ -117,7 +117,7 @@ export class ClusterStore {
    * worker's member reads its inputs, and the client's member its outputs. With three members, a spare copy puts them
    * on all, which makes these reads local.
    */
-  #isWorthSpare(blobs: readonly HeldBlob[], { acknowledge }: BatchPutOptions): boolean {
+  #isWorthSpare(blobs: readonly BufferedBlob[], { acknowledge }: BatchPutOptions): boolean {
     const { copies, limits } = this.#options;
     return acknowledge === 'written' && copies > 1 && bytesIn(blobs) <= limits.spareCopyBytes;
   }

@@ -1,6 +1,6 @@
 import { assert } from '../../../src/base/errors.ts';
 import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
-import type { BatchPutOptions, HeldBlob, Stored } from '../api/blob-store.ts';
+import type { BatchPutOptions, BufferedBlob, Stored } from '../api/blob-store.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { RowChange } from './blob-index.ts';
 import type { BlobPutsDependencies } from './blob-puts.ts';
@@ -30,7 +30,7 @@ export class BatchPuts {
   }
 
   /** Stores a batch of small blobs: see `LocalStore.putMany`. */
-  async put(all: readonly HeldBlob[], options: BatchPutOptions): Promise<readonly Stored[]> {
+  async put(all: readonly BufferedBlob[], options: BatchPutOptions): Promise<readonly Stored[]> {
     const { stored, space, locks, makeDurable } = this.#dependencies;
     const blobs = [...new Map(all.map((blob) => [formatName(blob.name), blob])).values()];
     assert(
@@ -47,7 +47,7 @@ export class BatchPuts {
   }
 
   /** Writes the blobs that are absent, and returns them. */
-  async #write(blobs: readonly HeldBlob[], options: BatchPutOptions): Promise<ReadonlySet<HeldBlob>> {
+  async #write(blobs: readonly BufferedBlob[], options: BatchPutOptions): Promise<ReadonlySet<BufferedBlob>> {
     const { stored, packs } = this.#dependencies;
     const lastUse = stored.lastUseFor(options);
     const names = blobs.map(({ name }) => name);
@@ -66,7 +66,7 @@ export class BatchPuts {
    * Returns whether the blobs should become a pack. A pack takes three syncs, each file two or none, and all blobs in
    * the index share one.
    */
-  #isWorthPack(blobs: readonly HeldBlob[], { acknowledge }: BatchPutOptions): boolean {
+  #isWorthPack(blobs: readonly BufferedBlob[], { acknowledge }: BatchPutOptions): boolean {
     const { inlineBytes, packMinBytes } = this.#limits;
     if (!this.#mayPack || blobs.length < 2) return false;
     if (bytesIn(blobs) >= packMinBytes) return true;
@@ -74,7 +74,7 @@ export class BatchPuts {
   }
 
   async #addSingly(
-    blobs: readonly HeldBlob[],
+    blobs: readonly BufferedBlob[],
     lastUse: number,
     { project, acknowledge }: BatchPutOptions,
   ): Promise<void> {

@@ -63,7 +63,8 @@ export class BlobPuts {
   async put(name: BlobName, source: AsyncIterable<Uint8Array>, options: BlobPutOptions): Promise<Stored> {
     const { size } = options;
     if (size !== null && size > this.#limits.blobBytes) throw tooLarge(this.#limits);
-    if (this.#isHeld(options)) return await this.#putHeld(name, await readSmallBlob(name, source, size ?? 0), options);
+    if (this.#isBuffered(options))
+      return await this.#putBuffered(name, await readSmallBlob(name, source, size ?? 0), options);
     // Concurrent puts of a blob wait a while for the first, instead of all writing the same file.
     const key = formatName(name);
     const first = this.#putting.running(key);
@@ -89,7 +90,8 @@ export class BlobPuts {
     if (size === null) throw new Rejection('notFound', `there is no file ${path}`);
     const bytes = readFile({ disk: this.#disk, path }, { start: 0, end: size }, this.#limits);
     const options = { ...wanted, size };
-    if (this.#isHeld(options) || (await this.#stored.find(name)) !== null) return await this.put(name, bytes, options);
+    if (this.#isBuffered(options) || (await this.#stored.find(name)) !== null)
+      return await this.put(name, bytes, options);
     // The space is reserved before the file is linked, because the wait for room can be long, and the folder of blobs
     // must not exceed its capacity meanwhile.
     const stored = await this.#withReservation([size, { ...options, newOnDisk: 0 }], () =>
@@ -138,15 +140,15 @@ export class BlobPuts {
   }
 
   /**
-   * Returns whether all bytes are held in memory before they are written, as for inline blobs and those that are
+   * Returns whether all bytes are buffered in memory before they are written, as for inline blobs and those that are
    * acknowledged early.
    */
-  #isHeld({ size, acknowledge }: BlobPutOptions): boolean {
+  #isBuffered({ size, acknowledge }: BlobPutOptions): boolean {
     const { inlineBytes, shortBytes } = this.#limits;
     return size !== null && size <= (acknowledge === 'written' ? shortBytes : inlineBytes);
   }
 
-  async #putHeld(name: BlobName, bytes: Uint8Array, options: BlobPutOptions): Promise<Stored> {
+  async #putBuffered(name: BlobName, bytes: Uint8Array, options: BlobPutOptions): Promise<Stored> {
     const existing = (await this.#stored.findIntact(name)) === null ? null : await this.#useExisting(name, options);
     if (existing !== null) return existing;
     const isEarly = options.acknowledge === 'written';

@@ -6,7 +6,7 @@ import { settleFreeSpace } from '../../platform/fs/settle-free-space.ts';
 import type {
   Acknowledge,
   BatchPutOptions,
-  HeldBlob,
+  BufferedBlob,
   OpenBlob,
   BlobPutOptions,
   Retention,
@@ -286,7 +286,7 @@ export class LocalStore {
    * @throws Rejection `storageFull`; Fault `diskFull`, `diskFailed`. Some of the blobs may remain stored after a
    *   failure
    */
-  async putMany(blobs: readonly HeldBlob[], options: BatchPutOptions): Promise<readonly Stored[]> {
+  async putMany(blobs: readonly BufferedBlob[], options: BatchPutOptions): Promise<readonly Stored[]> {
     for (const { name } of blobs) this.#noteIfKept(name, options.keepUntil);
     return await this.#batches.put(blobs, options);
   }

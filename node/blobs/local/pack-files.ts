@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import { type BlobName, DIGEST_FUNCTIONS } from '../../../src/content/cas/digest.ts';
-import type { HeldBlob } from '../api/blob-store.ts';
+import type { BufferedBlob } from '../api/blob-store.ts';
 import type { BlobRange } from '../bytes/blob-bytes.ts';
 import type { Disk } from '../bytes/disk.ts';
 import type { BlobFilesDependencies } from './blob-files.ts';
@@ -22,12 +22,15 @@ export interface PackEntry {
   readonly size: number;
 }
 
-export function bytesIn(blobs: readonly HeldBlob[]): number {
+export function bytesIn(blobs: readonly BufferedBlob[]): number {
   return blobs.reduce((sum, { bytes }) => sum + bytes.length, 0);
 }
 
 /** Encodes the start of a pack's file, which the bytes of the blobs follow, and returns it with the entries. */
-export function encodePackTable(blobs: readonly HeldBlob[]): { readonly start: Buffer; readonly entries: PackEntry[] } {
+export function encodePackTable(blobs: readonly BufferedBlob[]): {
+  readonly start: Buffer;
+  readonly entries: PackEntry[];
+} {
   const tableBytes = blobs.reduce((sum, { name }) => sum + entryBytes(name), 0);
   const start = Buffer.allocUnsafe(PACK_HEAD_BYTES + tableBytes);
   let entry = start.writeUInt32BE(tableBytes, start.write(MAGIC));

@@ -2,7 +2,7 @@ import type { KeyedLock } from '../../../src/async/keyed-lock.ts';
 import { Semaphore } from '../../../src/async/semaphore.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import { type BlobName, formatName } from '../../../src/content/cas/digest.ts';
-import type { HeldBlob } from '../api/blob-store.ts';
+import type { BufferedBlob } from '../api/blob-store.ts';
 import { areIntact } from '../bytes/blob-hash.ts';
 import type { BlobIndex, RowChange } from './blob-index.ts';
 import type { BlobRow } from './index-format.ts';
@@ -19,7 +19,7 @@ export interface PacksDependencies {
   readonly now: () => number;
 }
 
-export interface BlobToPack extends HeldBlob {
+export interface BlobToPack extends BufferedBlob {
   readonly lastUse: number;
   /** The blob's current row, or null for a new blob. */
   readonly before: BlobRow | null;
@@ -162,7 +162,7 @@ export class Packs {
     });
   }
 
-  async #readIntact(pack: number, entries: readonly FoundEntry[]): Promise<(FoundEntry & HeldBlob)[]> {
+  async #readIntact(pack: number, entries: readonly FoundEntry[]): Promise<(FoundEntry & BufferedBlob)[]> {
     const read = this.#dependencies.files.read(pack, entries);
     const blobs = entries.map((entry, at) => ({ ...entry, bytes: read[at] ?? new Uint8Array() }));
     const intact = await areIntact(blobs);

@@ -6,7 +6,7 @@ import { TEXT_MAX } from '../../platform/messages/declarations.ts';
 import {
   type Acknowledge,
   type BatchPutOptions,
-  type HeldBlob,
+  type BufferedBlob,
   NO_RETENTION,
   type BlobPutOptions,
   type Retention,
@@ -238,7 +238,7 @@ export class Peers {
   }
 
   /** Sends small blobs to a member, in one request if possible and otherwise singly. */
-  async pushCopies(at: NodeId, blobs: readonly HeldBlob[], options: BatchPutOptions): Promise<void> {
+  async pushCopies(at: NodeId, blobs: readonly BufferedBlob[], options: BatchPutOptions): Promise<void> {
     if (this.#mayBatch) {
       const { acknowledge = 'durable' } = options;
       const names = blobs.map(({ name }) => formatName(name));

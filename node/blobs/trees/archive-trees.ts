@@ -7,7 +7,7 @@ import { type Digest, formatName } from '../../../src/content/cas/digest.ts';
 import { invalidTreeError } from '../../../src/content/cas/directory.ts';
 import { SharedLimit } from '../../platform/shared-limit.ts';
 import { ByteReader } from '../../platform/streams/byte-reader.ts';
-import type { HeldBlob } from '../api/blob-store.ts';
+import type { BufferedBlob } from '../api/blob-store.ts';
 import { BlobBatch, inBatches } from '../bytes/blob-batch.ts';
 import { digester } from '../bytes/blob-hash.ts';
 import { BLOB_LIMITS } from '../bytes/limits.ts';
@@ -17,18 +17,18 @@ import { fileModeInTree } from './scan-folder.ts';
 
 /** Both methods resolve once the bytes are durable, and charge them to the project. */
 export interface ArchiveBlobs {
-  putMany(blobs: readonly HeldBlob[], project: string): Promise<unknown>;
+  putMany(blobs: readonly BufferedBlob[], project: string): Promise<unknown>;
   putLarge(content: AsyncIterable<Uint8Array>, project: string): Promise<Digest>;
 }
 
-/** The number of batches of one archive that are stored concurrently, and therefore held in memory. */
+/** The number of batches of one archive that are stored concurrently, and therefore buffered in memory. */
 const BATCHES_AT_ONCE = 2;
 const GZIP_MAGIC = Buffer.of(0x1f, 0x8b);
 
 /** Stores tar archives as trees while they arrive. Nothing is unpacked into a file system. */
 export class ArchiveTrees {
   readonly #blobs: ArchiveBlobs;
-  readonly #heldEntries = new SharedLimit('archiveEntries');
+  readonly #bufferedEntries = new SharedLimit('archiveEntries');
 
   constructor(blobs: ArchiveBlobs) {
     this.#blobs = blobs;
@@ -37,9 +37,9 @@ export class ArchiveTrees {
   /** Stores an archive, and returns the name of its root folder: see `BlobStore.putArchive`. */
   async put(source: AsyncIterable<Uint8Array>, project: string): Promise<string> {
     const digestOf = await digester('sha256');
-    const putAll = (batches: Iterable<HeldBlob[]> | AsyncIterable<HeldBlob[]>): Promise<void> =>
+    const putAll = (batches: Iterable<BufferedBlob[]> | AsyncIterable<BufferedBlob[]>): Promise<void> =>
       forEachAtOnce(batches, BATCHES_AT_ONCE, (batch) => this.#blobs.putMany(batch, project));
-    using entries = new ArchiveEntries(this.#heldEntries, project);
+    using entries = new ArchiveEntries(this.#bufferedEntries, project);
     await putAll(this.#unpack(readTar(withinLimit(decompressed(source))), entries, project));
     const { root, directories } = entries.build(digestOf);
     const folders = directories.values().map(({ digest, bytes }) => ({ name: digest, bytes }));
@@ -52,9 +52,9 @@ export class ArchiveTrees {
     archive: AsyncIterable<TarEntry>,
     entries: ArchiveEntries,
     project: string,
-  ): AsyncGenerator<HeldBlob[], void> {
+  ): AsyncGenerator<BufferedBlob[], void> {
     const digestOf = await digester('sha256');
-    const batch = new BlobBatch<HeldBlob>();
+    const batch = new BlobBatch<BufferedBlob>();
     for await (const entry of archive) {
       const path = entries.admit(entry);
       switch (entry.kind) {

@@ -10,7 +10,7 @@ export {
   stampOf,
 } from './scan-folder.ts';
 export {
-  type FileHolder,
+  type FileBuffer,
   type FolderFile,
   type FolderTree,
   hashEntries,

@@ -15,7 +15,7 @@ export interface FolderFile {
   readonly digest: Digest;
   /** The path on the disk. */
   readonly source: string;
-  /** The bytes of a small file, if the holder keeps them; otherwise null. */
+  /** The bytes of a small file, if the `FileBuffer` keeps them; otherwise null. */
   readonly bytes: Uint8Array | null;
 }
 
@@ -40,7 +40,7 @@ export interface TreeOptions {
   readonly digestFunction?: DigestFunction;
   /** The id of the user who made the folder; null for the user of this process, who can read the same files. */
   readonly owner?: number | null;
-  readonly holder?: FileHolder;
+  readonly fileBuffer?: FileBuffer;
   /** Throws if the open file is not the one at this path on the disk. */
   readonly expectAt?: (file: number, source: string) => void;
   readonly known?: KnownDigests | undefined;
@@ -77,7 +77,14 @@ export async function treeOf(scanned: Scanned, options: TreeOptions = {}): Promi
  * @throws as `treeOf`
  */
 export async function hashEntries(scanned: Scanned, options: TreeOptions = {}): Promise<HashedEntries> {
-  const { digestFunction: by = 'sha256', owner = null, holder = new HeldFiles(), expectAt, known, onHashed } = options;
+  const {
+    digestFunction: by = 'sha256',
+    owner = null,
+    fileBuffer = new KeptFiles(),
+    expectAt,
+    known,
+    onHashed,
+  } = options;
   const found = await collectEntries(scanned);
   const digestOf = await digester(by);
   const files = new Map<string, FolderFile>();
@@ -92,7 +99,8 @@ export async function hashEntries(scanned: Scanned, options: TreeOptions = {}): 
   /** Records the digest of a file. `bytes` is the content of a small file that was just read, or null. */
   const add = (at: number, { source }: ScannedFile, digest: Digest, bytes: Uint8Array | null): void => {
     digests[at] = digest;
-    if (!files.has(digest.hash)) files.set(digest.hash, { digest, source, bytes: bytes && holder.keep(digest, bytes) });
+    if (!files.has(digest.hash))
+      files.set(digest.hash, { digest, source, bytes: bytes && fileBuffer.keep(digest, bytes) });
     onHashed?.();
   };
   const addRead = (at: number, file: ScannedFile, digest: Digest, bytes: Uint8Array | null): void => {
@@ -109,11 +117,11 @@ export async function hashEntries(scanned: Scanned, options: TreeOptions = {}): 
     if (remembered !== undefined) add(at, file, remembered, null);
     else if (file.size > BLOB_LIMITS.shortBytes) large.push({ at, file });
     else {
-      const bytes = readInto(holder.room(file.size + 1), file.source, checkOf(file));
+      const bytes = readInto(fileBuffer.room(file.size + 1), file.source, checkOf(file));
       addRead(at, file, digestOf(bytes), bytes);
       if ((work += file.size + FILE_COST_BYTES) < BYTES_PER_TURN) continue;
       work = 0;
-      await holder.pause();
+      await fileBuffer.pause();
     }
   }
   const buffers: Buffer[] = [];
@@ -227,20 +235,20 @@ function tooMany(): Rejection {
 }
 
 /** Provides the memory into which small files are read: a buffer for each would cost as much as reading it. */
-export interface FileHolder {
+export interface FileBuffer {
   /** Returns memory for the next file. The file after it overwrites that memory, unless `keep` has kept it. */
   room(size: number): Uint8Array;
   /**
    * Offers the bytes of a file whose content is new.
    * @param bytes the start of the memory that `room` returned last
-   * @returns the bytes, or null if they are not held
+   * @returns the bytes, or null if they are not kept
    */
   keep(digest: Digest, bytes: Uint8Array): Uint8Array | null;
   /** Called after some files, to let other work run. */
   pause(): Promise<void>;
 }
 
-/** The maximum total size of the small files that are held in memory for the puts that follow. */
+/** The maximum total size of the small files that are kept in memory for the puts that follow. */
 const KEPT_BYTES = 4 * 1024 * 1024;
 const BUFFER_BYTES_MAX = 1024 * 1024;
 
@@ -248,7 +256,7 @@ const BUFFER_BYTES_MAX = 1024 * 1024;
  * Keeps small files in memory until they total `KEPT_BYTES`. The buffers start small and grow, because most jobs have
  * few outputs.
  */
-class HeldFiles implements FileHolder {
+class KeptFiles implements FileBuffer {
   #left = KEPT_BYTES;
   #free: Uint8Array = new Uint8Array();
   #nextBytes = 0;

@@ -5,7 +5,7 @@ import { type BlobName, type Digest, formatDigest, formatName } from '../../../s
 import { measureTree, TreeFolders } from '../../../src/content/cas/tree.ts';
 import { ByteReader } from '../../platform/streams/byte-reader.ts';
 import { singleChunk } from '../../platform/streams/single-chunk.ts';
-import type { HeldBlob, Stored } from '../api/blob-store.ts';
+import type { BufferedBlob, Stored } from '../api/blob-store.ts';
 import type { TreeBlobs } from '../api/job-trees.ts';
 import type { CheckedTree, ClaimedTree, Receipt, BytesOrStream, WorkerPutOptions } from '../api/worker-blobs.ts';
 import { wrongHash } from '../bytes/blob-bytes.ts';
@@ -71,7 +71,7 @@ export async function putForWorker(
 }
 
 /** Checks a tree whose folders are all in this batch. Returns null unless the blobs are exactly that tree. */
-async function checkBatch(blobs: readonly HeldBlob[], tree: ClaimedTree): Promise<CheckedTree | null> {
+async function checkBatch(blobs: readonly BufferedBlob[], tree: ClaimedTree): Promise<CheckedTree | null> {
   const contents = new Map(blobs.map(({ name, bytes }) => [formatName(name), bytes]));
   const readFolder = async (name: BlobName): Promise<Uint8Array> => {
     const bytes = contents.get(formatName(name));

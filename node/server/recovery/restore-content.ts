@@ -9,7 +9,7 @@ import { BUCKET_SECRETS_NAME, type BucketRecord } from '../../../src/space/bucke
 import { adoptBucket } from '../../blobs/bucket/adopt-bucket.ts';
 import { BucketImport } from '../../blobs/bucket/bucket-import.ts';
 import { BLOB_LIMITS, BlobBatch, concat } from '../../blobs/bytes/index.ts';
-import type { HeldBlob } from '../../blobs/index.ts';
+import type { BufferedBlob } from '../../blobs/index.ts';
 import { openLocalStore } from '../../blobs/local/open-local-store.ts';
 import { withServiceError } from '../../platform/object-storage/await-bucket.ts';
 import type { StorageTarget } from '../../platform/object-storage/target.ts';
@@ -54,7 +54,7 @@ export async function restoreToDisk(
     store.setHooks({ mayEvict: async (names) => names.map(() => false) });
     store.foldersChecked();
     if (levelHas(level, 'packs')) store.allowPacks();
-    const batch = new BlobBatch<HeldBlob>();
+    const batch = new BlobBatch<BufferedBlob>();
     const content = await writeContent(async ({ size, ...name }, bytes) => {
       if (size > BLOB_LIMITS.shortBytes) {
         await store.put(name, bytes, { size, keepUntil });

@@ -8,7 +8,18 @@ import { openLocalStore } from '../../../node/blobs/local/open-local-store.ts';
 import { Semaphore } from '../../../src/async/semaphore.ts';
 import type { LocalUploads } from '../../../node/blobs/local-uploads.ts';
 import { memoryFolder, tempFolder } from '../server/storage/temp-folder.ts';
-import { asSurplus, chunksOf, filesIn, heldBlobs, nameOf, openStore, put, read, sample, uploadsTo } from './support.ts';
+import {
+  asSurplus,
+  chunksOf,
+  filesIn,
+  bufferedBlobs,
+  nameOf,
+  openStore,
+  put,
+  read,
+  sample,
+  uploadsTo,
+} from './support.ts';
 
 class Cut extends Error {}
 
@@ -121,7 +132,7 @@ describe('a crash at any step', () => {
 });
 
 test('a crash at any step of writing and rewriting a pack loses no acknowledged blob', async () => {
-  const blobs = heldBlobs(8, 10_000);
+  const blobs = bufferedBlobs(8, 10_000);
   const kept = blobs.slice(0, 3);
   for (let cutAt = 0, wasCut = true; wasCut; cutAt += 1) {
     const folder = await memoryFolder();

@@ -3,7 +3,7 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import type { JudgeCopy } from '../../../node/blobs/local/eviction.ts';
-import type { HeldBlob } from '../../../node/blobs/api/blob-store.ts';
+import type { BufferedBlob } from '../../../node/blobs/api/blob-store.ts';
 import { BLOB_LIMITS, type BlobLimits } from '../../../node/blobs/bytes/limits.ts';
 import type { ClusterStore } from '../../../node/blobs/cluster/cluster-store.ts';
 import type { LocalStore } from '../../../node/blobs/local/local-store.ts';
@@ -34,7 +34,7 @@ export function sample(number: number, size: number): Buffer {
 }
 
 /** Different blobs of one size. @param first the number of the first sample */
-export function heldBlobs(count: number, size: number, first = 0): HeldBlob[] {
+export function bufferedBlobs(count: number, size: number, first = 0): BufferedBlob[] {
   const all = Array.from({ length: count }, (_, at) => sample(first + at, size));
   return all.map((bytes) => ({ name: nameOf(bytes), bytes }));
 }

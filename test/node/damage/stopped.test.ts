@@ -17,7 +17,7 @@ import { withRepair } from '../../../node/server/storage/repair-advice.ts';
 import { switchState } from '../../../node/server/storage/state-folder.ts';
 import { openStateStore } from '../../../node/server/storage/state-store.ts';
 import { ImageRecords } from '../../../node/worker/images/image-records.ts';
-import { heldBlobs, nameOf, put, read, sample } from '../blobs/support.ts';
+import { bufferedBlobs, nameOf, put, read, sample } from '../blobs/support.ts';
 import { hardState, range, request } from '../server/storage/log-builders.ts';
 import { contents, jobId, jobRecord } from '../server/storage/state-builders.ts';
 import { memoryFolder } from '../server/storage/temp-folder.ts';
@@ -58,8 +58,8 @@ test('the log and the state are complete or refused', { timeout: TIMEOUT_MS }, a
 test('a blob is right or absent, and a damaged index is rebuilt', { timeout: TIMEOUT_MS }, async () => {
   const folder = await memoryFolder();
   const openBlobs = (path: string): Promise<LocalStore> => openLocalStore(path, { capacityBytes: 2 ** 30 });
-  const inline = heldBlobs(12, 2000);
-  const packed = heldBlobs(3, 10_000, 100);
+  const inline = bufferedBlobs(12, 2000);
+  const packed = bufferedBlobs(3, 10_000, 100);
   const files = [sample(200, 20_000), sample(201, 400_000)].map((bytes) => ({ name: nameOf(bytes), bytes }));
   const first = await openBlobs(folder);
   first.allowPacks();
@@ -96,7 +96,7 @@ test('a blob is right or absent, and a damaged index is rebuilt', { timeout: TIM
 test('the result of an action is right or absent, and can be stored again', { timeout: TIMEOUT_MS }, async () => {
   const folder = await memoryFolder();
   const options = { max: 1000, maxBytes: 2 ** 30, touchEveryMs: 1000, now: () => 1, onLost: () => {} };
-  const results = heldBlobs(40, 300);
+  const results = bufferedBlobs(40, 300);
   for (const some of [results.slice(0, 30), results.slice(30)]) {
     const table = await ResultDatabase.open(folder, options);
     for (const { name, bytes } of some) await table.put(name.hash, bytes);

@@ -1,4 +1,4 @@
-import type { BatchPutOptions, HeldBlob, OpenBlob, Stored } from '../../../node/blobs/api/blob-store.ts';
+import type { BatchPutOptions, BufferedBlob, OpenBlob, Stored } from '../../../node/blobs/api/blob-store.ts';
 import type { RetentionDependencies } from '../../../node/blobs/bucket/bucket-retention.ts';
 import { type BlobRange, clampRange, concat } from '../../../node/blobs/bytes/blob-bytes.ts';
 import type { BlobIndex, IndexedBlob, UsedBlob } from '../../../node/blobs/local/blob-index.ts';
@@ -148,7 +148,7 @@ export class SimStore implements Pick<LocalStore, Reading | Changing | ForBucket
     });
   }
 
-  async putMany(blobs: readonly HeldBlob[], options: BatchPutOptions): Promise<readonly Stored[]> {
+  async putMany(blobs: readonly BufferedBlob[], options: BatchPutOptions): Promise<readonly Stored[]> {
     const puts = blobs.map(({ name, bytes }) => this.put(name, singleChunk(bytes), options));
     await Promise.allSettled(puts);
     return await Promise.all(puts);

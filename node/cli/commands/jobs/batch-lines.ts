@@ -19,23 +19,23 @@ export async function* batchLines(
   onYaml: (specs: number) => void,
 ): AsyncGenerator<string, void> {
   let format: 'unknown' | 'json' | 'yaml' = 'unknown';
-  const held: string[] = [];
-  let heldBytes = 0;
+  const buffered: string[] = [];
+  let bufferedBytes = 0;
   for await (const line of lines) {
     if (format === 'unknown' && !BLANK_OR_COMMENT.test(line)) {
       format = formatOf(line, file);
-      if (format === 'json') yield* held.splice(0);
+      if (format === 'json') yield* buffered.splice(0);
     }
     if (format === 'json') {
       yield line;
       continue;
     }
-    held.push(line);
-    heldBytes += Buffer.byteLength(line) + 1;
-    if (heldBytes > LIMITS.batchYamlBytes) refuseLargeYaml(file);
+    buffered.push(line);
+    bufferedBytes += Buffer.byteLength(line) + 1;
+    if (bufferedBytes > LIMITS.batchYamlBytes) refuseLargeYaml(file);
   }
-  if (format !== 'yaml') return yield* held;
-  const specs = await parseSpecs(`${held.join('\n')}\n`, file);
+  if (format !== 'yaml') return yield* buffered;
+  const specs = await parseSpecs(`${buffered.join('\n')}\n`, file);
   onYaml(specs.length);
   for (const spec of specs) yield JSON.stringify(spec);
 }

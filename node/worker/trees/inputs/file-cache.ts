@@ -14,7 +14,7 @@ import {
   roomNow,
   shareInBytes,
 } from '../../../platform/fs/disk-room.ts';
-import type { HeldBlob } from '../../../blobs/index.ts';
+import type { BufferedBlob } from '../../../blobs/index.ts';
 import { blobHash, digester } from '../../../blobs/bytes/index.ts';
 import { hasContentMark, keepsContentMarks, markContent } from './content-marks.ts';
 import { type InputFile, fileMode, cacheFileName, cacheFileNames, modificationTime } from './file-kinds.ts';
@@ -118,7 +118,7 @@ export class FileCache {
    * Adds a batch of small blobs as a pack, and returns its name. The caller has made room for it, and calls `trim`
    * afterwards.
    */
-  addPack(blobs: readonly HeldBlob[]): string {
+  addPack(blobs: readonly BufferedBlob[]): string {
     const name = randomUUID() + PACK;
     this.makeShard(name);
     const size = this.#packs.write(name, blobs);

@@ -1,6 +1,6 @@
 import { closeSync, fstatSync, futimesSync, openSync, readSync, rmSync, writevSync } from 'node:fs';
 import type { Digest } from '../../../../src/content/cas/digest.ts';
-import type { HeldBlob } from '../../../blobs/index.ts';
+import type { BufferedBlob } from '../../../blobs/index.ts';
 import { areIntact } from '../../../blobs/bytes/index.ts';
 import {
   bytesIn,
@@ -43,7 +43,7 @@ export class FilePacks {
    * Writes a pack and returns its size, or null if the disk had no room for all of it.
    * @throws a system error
    */
-  write(name: string, blobs: readonly HeldBlob[]): number | null {
+  write(name: string, blobs: readonly BufferedBlob[]): number | null {
     const { start, entries } = encodePackTable(blobs);
     const chunks = [start, ...blobs.map(({ bytes }) => bytes).filter(({ length }) => length > 0)];
     const size = start.length + bytesIn(blobs);
@@ -81,7 +81,7 @@ export class FilePacks {
     });
     const buffer = Buffer.allocUnsafe(wanted.reduce((sum, { name }) => sum + name.size, 0));
     const found = new Map<string, Uint8Array>();
-    const unverified: (HeldBlob & { readonly entry: Entry })[] = [];
+    const unverified: (BufferedBlob & { readonly entry: Entry })[] = [];
     let filled = 0;
     for (const [pack, blobs] of Map.groupBy(wanted, ({ entry }) => entry.pack)) {
       this.#tryReading(pack.name, (file) => {

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { pino } from 'pino';
 import { expect, onTestFinished } from 'vitest';
-import type { HeldBlob, BlobPutOptions } from '../../../../node/blobs/api/blob-store.ts';
+import type { BufferedBlob, BlobPutOptions } from '../../../../node/blobs/api/blob-store.ts';
 import type { BucketSettings, BucketStatus, VerifyOptions, VerifyReport } from '../../../../node/blobs/api/bucket.ts';
 import { BlobHost } from '../../../../node/blobs/blob-host.ts';
 import { claimPrefix } from '../../../../node/blobs/bucket/prefix-owner.ts';
@@ -23,7 +23,7 @@ export const KIB = 1024;
 export const MIB = 1024 * KIB;
 export const DAY_MS = 24 * 60 * 60_000;
 
-export interface TestBlob extends HeldBlob {
+export interface TestBlob extends BufferedBlob {
   readonly name: Digest;
   readonly bytes: Buffer;
 }

@@ -6,12 +6,12 @@ import { type BlobMember, Holders } from '../../../../node/blobs/peers/holders.t
 import { Peers } from '../../../../node/blobs/peers/peers.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
-import { heldBlobs } from '../support.ts';
+import { bufferedBlobs } from '../support.ts';
 import type { MemoryNetwork } from './memory-network.ts';
 import { IDS, startMembers } from './start-members.ts';
 
 const [A, B, C] = IDS as [NodeId, NodeId, NodeId];
-const BLOBS = heldBlobs(10, 100);
+const BLOBS = bufferedBlobs(10, 100);
 const NAMES = BLOBS.map(({ name }) => name);
 const UPLOAD = { keepUntil: null };
 

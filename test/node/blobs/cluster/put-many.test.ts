@@ -2,11 +2,11 @@ import { describe, expect, test } from 'vitest';
 import { Fault } from '../../../../src/base/errors.ts';
 import { formatName } from '../../../../src/content/cas/digest.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
-import { heldBlobs } from '../support.ts';
+import { bufferedBlobs } from '../support.ts';
 import { startMembers, startQuietMembers } from './start-members.ts';
 import { SHORT_PROTOCOL } from '../../../../node/blobs/peers/bulk-messages.ts';
 
-const BLOBS = heldBlobs(100, 4096);
+const BLOBS = bufferedBlobs(100, 4096);
 const UPLOAD = { keepUntil: null };
 
 test('below level 3 each blob is copied as older members expect it', async () => {
@@ -50,7 +50,7 @@ test('a member that has handed over gets no more copies, and does not count its 
 
 test('a large blob in a batch is stored and copied, too', async () => {
   const { a } = await startMembers();
-  const stored = await a.store.putMany([BLOBS[0]!, ...heldBlobs(1, 300_000), BLOBS[1]!], UPLOAD);
+  const stored = await a.store.putMany([BLOBS[0]!, ...bufferedBlobs(1, 300_000), BLOBS[1]!], UPLOAD);
   expect(stored.map(({ size }) => size)).toEqual([4096, 300_000, 4096]);
   expect((await a.figures()).copied).toBe(3);
 });

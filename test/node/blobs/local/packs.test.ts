@@ -2,7 +2,7 @@ import { open, readdir, rm, stat, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pino } from 'pino';
 import { describe, expect, test, vi } from 'vitest';
-import type { HeldBlob } from '../../../../node/blobs/api/blob-store.ts';
+import type { BufferedBlob } from '../../../../node/blobs/api/blob-store.ts';
 import { type Disk, systemDisk } from '../../../../node/blobs/bytes/disk.ts';
 import { BLOB_LIMITS } from '../../../../node/blobs/bytes/limits.ts';
 import { FolderCheck } from '../../../../node/blobs/local/folder-check.ts';
@@ -13,10 +13,10 @@ import { storageError } from '../../../../node/platform/fs/storage-error.ts';
 import { Semaphore } from '../../../../src/async/semaphore.ts';
 import { Fault } from '../../../../src/base/errors.ts';
 import { memoryFolder } from '../../server/storage/temp-folder.ts';
-import { asSurplus, bytesOf, filesIn, heldBlobs, openStore, put, read } from '../support.ts';
+import { asSurplus, bytesOf, filesIn, bufferedBlobs, openStore, put, read } from '../support.ts';
 
 const SIZE = 4096;
-const BLOBS = heldBlobs(100, SIZE);
+const BLOBS = bufferedBlobs(100, SIZE);
 const UPLOAD = { keepUntil: null };
 
 async function packing(options: Partial<OpenStoreOptions> = {}, folder?: string): Promise<LocalStore> {
@@ -36,7 +36,7 @@ async function bytesOfPacks(store: LocalStore): Promise<number> {
 }
 
 /** The positions of the blobs that are not returned. The others must have their bytes. */
-async function absentIn(store: LocalStore, blobs: readonly HeldBlob[] = BLOBS): Promise<readonly number[]> {
+async function absentIn(store: LocalStore, blobs: readonly BufferedBlob[] = BLOBS): Promise<readonly number[]> {
   const found = await store.readMany(blobs.map(({ name }) => name));
   expect(blobs.every(({ bytes }, at) => Buffer.compare(bytes, found[at] ?? bytes) === 0)).toBe(true);
   return found.flatMap((bytes, at) => (bytes === null ? [at] : []));
@@ -47,7 +47,7 @@ async function overwrite(path: string, position: number): Promise<void> {
   await file.write(Buffer.from('damage'), 0, 6, position);
 }
 
-async function damage(store: LocalStore, { name }: HeldBlob): Promise<void> {
+async function damage(store: LocalStore, { name }: BufferedBlob): Promise<void> {
   await overwrite((await packsOf(store))[0]!, (await store.index.row(name))!.packed!.at);
 }
 
@@ -55,7 +55,7 @@ async function check(store: LocalStore): Promise<void> {
   await new FolderCheck({ store, disk: store.disk, logger: pino({ level: 'silent' }) }, BLOB_LIMITS).run();
 }
 
-async function removeAll(store: LocalStore, blobs: readonly HeldBlob[]): Promise<void> {
+async function removeAll(store: LocalStore, blobs: readonly BufferedBlob[]): Promise<void> {
   await Promise.all(blobs.map(({ name }) => store.remove(name, asSurplus)));
 }
 
@@ -72,7 +72,7 @@ function failingReads(code: string, isBad: (path: string, range: { start: number
 describe('a batch', () => {
   test('is read whole, singly and in parts, also after a restart', async () => {
     const before = await packing();
-    const stored = await before.putMany([...BLOBS, ...heldBlobs(1, SIZE)], UPLOAD);
+    const stored = await before.putMany([...BLOBS, ...bufferedBlobs(1, SIZE)], UPLOAD);
     expect(stored.filter(({ existed }) => !existed)).toHaveLength(100);
     await before.close();
     const store = await packing({}, before.layout.folder);
@@ -90,7 +90,7 @@ describe('a batch', () => {
 
   test.each(['durable', 'written'] as const)('that is %s makes no pack while old versions may return', async (how) => {
     const store = await openStore(await memoryFolder());
-    const large = heldBlobs(3, 20_000);
+    const large = bufferedBlobs(3, 20_000);
     await store.putMany([...BLOBS, ...large], { ...UPLOAD, acknowledge: how });
     expect(await absentIn(store, [...BLOBS, ...large])).toEqual([]);
     expect((await filesIn(store.layout.folder)).toSorted()).toEqual(large.map(({ name }) => name.hash).toSorted());
@@ -165,7 +165,7 @@ describe('a damaged pack', () => {
     const disk = systemDisk(new Semaphore(2));
     const readSmall = vi.fn(disk.readSmall);
     const store = await packing({ disk: { ...disk, readSmall } });
-    const others = heldBlobs(100, SIZE, 100);
+    const others = bufferedBlobs(100, SIZE, 100);
     for (const blobs of [BLOBS, others]) await store.putMany(blobs, UPLOAD);
     await removeAll(store, [...BLOBS, ...others]);
     readSmall.mockImplementationOnce(() => {
@@ -181,7 +181,7 @@ describe('a damaged pack', () => {
   test('that cannot be read is reported once, and does not keep others from being restored', async () => {
     const before = await packing();
     await before.putMany(BLOBS, UPLOAD);
-    const others = heldBlobs(100, SIZE, 100);
+    const others = bufferedBlobs(100, SIZE, 100);
     await before.putMany(others, UPLOAD);
     await before.close();
     await rm(before.layout.index, { recursive: true });
@@ -282,7 +282,7 @@ describe('the space of removed blobs', () => {
 
   test('is left for the next start when the node stops', async () => {
     const store = await packing();
-    const others = heldBlobs(100, SIZE, 100);
+    const others = bufferedBlobs(100, SIZE, 100);
     for (const blobs of [BLOBS, others]) await store.putMany(blobs, UPLOAD);
     await removeAll(store, [...BLOBS, ...others]);
     const remove = store.packFiles.remove.bind(store.packFiles);
@@ -295,7 +295,7 @@ describe('the space of removed blobs', () => {
     const capacityBytes = 300 * SIZE;
     const store = await packing({ capacityBytes });
     for (let round = 0; round < 6; round += 1) {
-      await store.putMany(heldBlobs(70, SIZE, round * 70), UPLOAD);
+      await store.putMany(bufferedBlobs(70, SIZE, round * 70), UPLOAD);
       expect(store.index.wastedBytes).toBeLessThanOrEqual(capacityBytes * BLOB_LIMITS.wastedPart);
     }
     expect(await bytesOfPacks(store)).toBeLessThan(capacityBytes * (1 + BLOB_LIMITS.wastedPart));
@@ -311,9 +311,9 @@ describe('the space of removed blobs', () => {
     await store.putMany(BLOBS, UPLOAD);
     await removeAll(store, BLOBS.slice(90));
     free = () => 100 * SIZE - store.index.bytes - store.index.wastedBytes;
-    await store.putMany(heldBlobs(5, SIZE, 100), UPLOAD);
+    await store.putMany(bufferedBlobs(5, SIZE, 100), UPLOAD);
     expect(store.eviction.evicted).toBe(0);
-    await store.putMany(heldBlobs(10, SIZE, 105), UPLOAD);
+    await store.putMany(bufferedBlobs(10, SIZE, 105), UPLOAD);
     expect(store.eviction.evicted).toBe(5);
     expect(store.index.wastedBytes).toBe(0);
   });
@@ -343,7 +343,7 @@ describe('costs', () => {
       setAll(rows, options)
     );
     calls.length = 0;
-    const blobs = [...heldBlobs(500, 100), ...heldBlobs(20, 20_000)];
+    const blobs = [...bufferedBlobs(500, 100), ...bufferedBlobs(20, 20_000)];
     await store.putMany(blobs, UPLOAD);
     expect(await absentIn(store, blobs)).toEqual([]);
     expect(calls).toEqual(['write', 'sync', 'sync folder', '520 rows, sync true', 'read 1']);

@@ -9,7 +9,7 @@ import {
   formatDigest,
   isEmptyBlob,
 } from '../../../../../src/content/cas/digest.ts';
-import { type ClientBlobs, type HeldBlob, NO_RETENTION } from '../../../../../node/blobs/index.ts';
+import { type ClientBlobs, type BufferedBlob, NO_RETENTION } from '../../../../../node/blobs/index.ts';
 import { BLOB_LIMITS, type BlobRange, digester, readSmallBlob } from '../../../../../node/blobs/bytes/index.ts';
 import { GRPC_LIMITS } from '../../../../../node/server/grpc/index.ts';
 
@@ -50,7 +50,7 @@ export interface CasStore {
  */
 const PUT = { keepUntil: NO_RETENTION, acknowledge: 'written' } as const;
 
-interface SmallPut extends HeldBlob {
+interface SmallPut extends BufferedBlob {
   readonly project: string;
 }
 

@@ -81,22 +81,22 @@ async function* readChunks(store: CasStore, chunks: readonly Digest[]): AsyncGen
  * Based Storage Systems").
  */
 export async function* cutIntoChunks(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
-  let held: Uint8Array[] = [];
+  let buffered: Uint8Array[] = [];
   let length = 0;
   for await (const bytes of source) {
-    held.push(bytes);
+    buffered.push(bytes);
     length += bytes.length;
     if (length < 2 * CDC_CHUNK_BYTES.max) continue;
-    let rest: Uint8Array = Buffer.concat(held);
+    let rest: Uint8Array = Buffer.concat(buffered);
     while (rest.length >= CDC_CHUNK_BYTES.max) {
       const cut = firstChunkLength(rest);
       yield rest.subarray(0, cut);
       rest = rest.subarray(cut);
     }
-    held = [rest];
+    buffered = [rest];
     length = rest.length;
   }
-  for (let rest: Uint8Array = Buffer.concat(held); rest.length > 0;) {
+  for (let rest: Uint8Array = Buffer.concat(buffered); rest.length > 0;) {
     const cut = firstChunkLength(rest);
     yield rest.subarray(0, cut);
     rest = rest.subarray(cut);

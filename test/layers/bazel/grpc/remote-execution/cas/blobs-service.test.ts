@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { BatchPutOptions, HeldBlob } from '../../../../../../node/blobs/api/blob-store.ts';
+import type { BatchPutOptions, BufferedBlob } from '../../../../../../node/blobs/api/blob-store.ts';
 import { BLOB_LIMITS } from '../../../../../../node/blobs/bytes/limits.ts';
 import { blobsService } from '../../../../../../layers/bazel/grpc/remote-execution/cas/blobs-service.ts';
 import { casStore } from '../../../../../../layers/bazel/grpc/remote-execution/cas/cas-store.ts';
@@ -8,10 +8,10 @@ import { Fault } from '../../../../../../src/base/errors.ts';
 import { nameOf } from '../../../../../node/blobs/support.ts';
 
 function setUp() {
-  const batches: (readonly HeldBlob[])[] = [];
+  const batches: (readonly BufferedBlob[])[] = [];
   const charged: string[] = [];
   const disk = { isFull: false };
-  async function putMany(blobs: readonly HeldBlob[], { project }: BatchPutOptions): Promise<void> {
+  async function putMany(blobs: readonly BufferedBlob[], { project }: BatchPutOptions): Promise<void> {
     if (disk.isFull) throw new Fault('diskFull', 'the disk is full');
     batches.push(blobs);
     charged.push(`${project}: ${blobs.length}`);
