@@ -256,7 +256,7 @@ export class Core {
     const { out } = this;
     const promised = this.#term !== this.#issuedHardState.term || this.#vote !== this.#issuedHardState.vote;
     if (!promised && !out.changesLog) {
-      for (const message of out.durableMessages) this.#sendOrHold(message);
+      for (const message of out.durableMessages) this.#sendOrDelay(message);
       return null;
     }
     const claim = out.snapshot?.index ?? (out.entries.length > 0 ? this.log.lastIndex : null);
@@ -275,7 +275,7 @@ export class Core {
   }
 
   /** This step writes nothing, but the message may depend on a write of an earlier step that is not durable yet. */
-  #sendOrHold(message: Message): void {
+  #sendOrDelay(message: Message): void {
     const { durability } = this;
     const logIsDurable = message.kind !== 'appendEntriesResponse' || message.index <= durability.stableIndex;
     if (durability.promiseIsDurable && logIsDurable) {

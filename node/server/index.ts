@@ -16,7 +16,7 @@ export {
   type RouteInput,
   type RouteProtocol,
 } from './http/requests/route.ts';
-export { holdBackLastChunk, serveBlob, type ServedBlobs, throwGone } from './http/routes/blobs.ts';
+export { delayLastChunk, serveBlob, type ServedBlobs, throwGone } from './http/routes/blobs.ts';
 export { findRecords } from './http/routes/history-lists.ts';
 export { expectContent } from './http/routes/names.ts';
 export { stateRoute } from './http/routes/state-route.ts';

@@ -3,7 +3,7 @@ import type { Logger } from 'pino';
 import { z } from 'zod';
 import type { BlobStore, ResultName, ResultStore } from '../../../node/blobs/index.ts';
 import { singleChunk } from '../../../node/platform/streams/single-chunk.ts';
-import { type Headers, holdBackLastChunk } from '../../../node/server/index.ts';
+import { type Headers, delayLastChunk } from '../../../node/server/index.ts';
 import { type CacheSection, READ_SECTIONS } from '../../../src/access/cache-section.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { parseJsonOrNull } from '../../../src/base/parse-json.ts';
@@ -100,7 +100,7 @@ export class CacheEntries {
     const { stream } = await blobs.open(digest);
     if (digest.size <= CACHE_LIMITS.bufferedBytes) return singleChunk(Buffer.concat(await Array.fromAsync(stream)));
     for await (const _ of stream) signal.throwIfAborted();
-    return holdBackLastChunk((await blobs.open(digest)).stream);
+    return delayLastChunk((await blobs.open(digest)).stream);
   }
 
   /**

@@ -15,11 +15,11 @@ const PLAIN_WINDOW_UPDATE = 0x00_01_00_00;
  * Delayed window updates are sent once they add up to this many bytes. Every window has at least 256 KiB, so a sender
  * whose bytes were all read can always send more.
  */
-export const HELD_BYTES_MAX = 32 * 1024;
+export const DELAYED_BYTES_MAX = 32 * 1024;
 /**
  * Delayed window updates are also sent once this many streams have one. This bounds the memory for closed streams.
  */
-export const HELD_STREAMS_MAX = 64;
+export const DELAYED_STREAMS_MAX = 64;
 /** Frames are joined up to this size. A larger frame is worth its own write, and is not copied. */
 export const JOINED_BYTES_MAX = 32 * 1024;
 
@@ -41,19 +41,19 @@ export function withFewerWrites(connection: MessageStream): MessageStream {
  * of small messages. Without this, a submission at a follower takes about a fifth longer.
  */
 export function combineWindowUpdates(send: Send): Send {
-  const held = new Map<number, number>();
-  let heldBytes = 0;
+  const delayed = new Map<number, number>();
+  let delayedBytes = 0;
   return (frame) => {
     const header = frame.byteLength === HEADER.bytes ? Buffer.from(frame.subarray()) : null;
     if (header?.readUInt32BE() !== PLAIN_WINDOW_UPDATE) return send(frame);
     const stream = header.readUInt32BE(HEADER.stream);
     const bytes = header.readUInt32BE(HEADER.length);
-    held.set(stream, (held.get(stream) ?? 0) + bytes);
-    heldBytes += bytes;
-    if (heldBytes < HELD_BYTES_MAX && held.size < HELD_STREAMS_MAX) return true;
-    const updates = Buffer.concat(Array.from(held, encodeWindowUpdate));
-    held.clear();
-    heldBytes = 0;
+    delayed.set(stream, (delayed.get(stream) ?? 0) + bytes);
+    delayedBytes += bytes;
+    if (delayedBytes < DELAYED_BYTES_MAX && delayed.size < DELAYED_STREAMS_MAX) return true;
+    const updates = Buffer.concat(Array.from(delayed, encodeWindowUpdate));
+    delayed.clear();
+    delayedBytes = 0;
     return send(updates);
   };
 }

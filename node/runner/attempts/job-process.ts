@@ -2,7 +2,7 @@ import { AssertionError } from '../../../src/base/errors.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import { formatDuration } from '../../../src/base/units.ts';
 import type { Outcome } from '../../../src/jobs/job.ts';
-import { holdExit, type HoldOptions } from '../launch/exit-hold.ts';
+import { delayExit, type ExitDelayOptions } from '../launch/exit-delay.ts';
 import type { ProcessLauncher, LaunchListener, LaunchRequest, ProcessExit } from '../launch/launcher.ts';
 import type { AttemptOutputPipes } from '../output/attempt-output-pipes.ts';
 import type { JobProcesses } from '../launch/job-processes.ts';
@@ -52,7 +52,7 @@ export interface JobProcess {
   end(cause: EndCause, graceMs: number): void;
 }
 
-export interface JobProcessLimits extends HoldOptions {
+export interface JobProcessLimits extends ExitDelayOptions {
   readonly timeoutMs: number | null;
   /** The grace period after the timeout, and the longest one once the first process has ended. */
   readonly graceMs: number;
@@ -82,7 +82,7 @@ const REST_CHECK_MS = { first: 1, most: 20 };
  * the job, all its processes get the grace period, and the remaining ones are then killed.
  *
  * The result of an interrupted job always has a cause, whatever its exit code. A machine that shuts down may signal the
- * job before the runner, so `holdExit` delays each exit, and a stop of the runner during that time still counts.
+ * job before the runner, so `delayExit` postpones each exit, and a stop of the runner during that time still counts.
  */
 export function startProcess(
   { launcher, output, processes, onExit }: ProcessDependencies,
@@ -104,7 +104,7 @@ export function startProcess(
   let killAt = Infinity;
   let restCheck: NodeJS.Timeout | null = null;
   let restMs = REST_CHECK_MS.first;
-  let isHeld = false;
+  let isExitDelayed = false;
 
   function finish(result: ProcessResult): void {
     over = true;
@@ -119,9 +119,9 @@ export function startProcess(
       // After a stall of this process, the exit can be reported before the overdue timer fires. The real time of the
       // exit is unknown, so the job counts as timed out.
       if (!isEnding && performance.now() > timeoutAt) cause = timedOut();
-      isHeld = !isEnding;
+      isExitDelayed = !isEnding;
       onExit();
-      if (isHeld) holdExit(first, performance.now() - launchedAt, limits, awaitRest);
+      if (isExitDelayed) delayExit(first, performance.now() - launchedAt, limits, awaitRest);
       else awaitRest();
     },
   };
@@ -144,7 +144,7 @@ export function startProcess(
   }
 
   function awaitRest(): void {
-    isHeld = false;
+    isExitDelayed = false;
     if (!over) checkRest();
     if (!over) killAfter(isEnding ? limits.graceMs : limits.openOutputMs);
   }
@@ -168,7 +168,7 @@ export function startProcess(
   function end(why: EndCause, graceMs: number): void {
     if (ending?.causedBy !== 'stoppedRunner') ending = why;
     if (over || pid === null) return;
-    if (isHeld && why.causedBy === 'stoppedRunner') cause ??= why;
+    if (isExitDelayed && why.causedBy === 'stoppedRunner') cause ??= why;
     if (!isEnding) {
       isEnding = true;
       // Once the first process has exited, its exit decides the outcome even if others still run, so no cause is set.

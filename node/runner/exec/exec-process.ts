@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
 import { unreachable } from '../../../src/base/errors.ts';
 import type { AttemptEnd } from '../../../src/jobs/job.ts';
-import { holdExit, type HoldOptions } from '../launch/exit-hold.ts';
+import { delayExit, type ExitDelayOptions } from '../launch/exit-delay.ts';
 import type { JobProcesses } from '../launch/job-processes.ts';
 import { systemCode } from '../launch/launch-failure.ts';
 import type { EnteringRequest, ProcessLauncher, ProcessExit } from '../launch/launcher.ts';
@@ -17,7 +17,7 @@ const NOTHING = new Uint8Array(0);
 /** Replaces the exit code 0 of an interrupted command, which a client would take for a success. */
 const TERMINATED = { exitCode: null, signal: 'SIGTERM' } as const;
 
-export interface ExecProcessDependencies extends HoldOptions {
+export interface ExecProcessDependencies extends ExitDelayOptions {
   readonly launcher: ProcessLauncher;
   /** The processes of the attempt, which the new process joins. */
   readonly processes: Pick<JobProcesses, 'join'>;
@@ -72,7 +72,7 @@ export class ExecProcess {
   readonly #startedAt = performance.now();
   #openOutputs: number;
   #exit: ProcessExit | null = null;
-  #isExitHeld = false;
+  #isExitDelayed = false;
   #endCause: 'jobEnded' | 'clientGone' | null = null;
   #isClientSlow = false;
   /** Whether output arrived since the last check. */
@@ -143,7 +143,7 @@ export class ExecProcess {
     if (this.#dependencies.jobEnding() !== null) this.#endCause ??= 'jobEnded';
     // The process may have exited by itself before the KILL of `jobEnded` arrived.
     else if (this.#endCause === 'jobEnded' && exit.exitCode === 0) this.#endCause = null;
-    if (this.#endCause === null) this.#hold(exit);
+    if (this.#endCause === null) this.#delayExit(exit);
     this.#finishIfOver();
     if (!this.#isOver && this.#endCause !== 'clientGone') this.#endSessionLater(EXEC_LIMITS.openOutputMs);
   }
@@ -152,10 +152,10 @@ export class ExecProcess {
    * Delays the report of an exit. The exit may be the answer to a TERM that also ends the job, and then says nothing
    * about the command's work.
    */
-  #hold(exit: ProcessExit): void {
-    this.#isExitHeld = true;
-    holdExit(exit, performance.now() - this.#startedAt, this.#dependencies, () => {
-      this.#isExitHeld = false;
+  #delayExit(exit: ProcessExit): void {
+    this.#isExitDelayed = true;
+    delayExit(exit, performance.now() - this.#startedAt, this.#dependencies, () => {
+      this.#isExitDelayed = false;
       if (this.#dependencies.jobEnding()?.causedBy === 'stoppedRunner') this.#endCause ??= 'jobEnded';
       this.#finishIfOver();
     });
@@ -216,7 +216,7 @@ export class ExecProcess {
   }
 
   #finishIfOver(): void {
-    if (this.#isOver || this.#exit === null || this.#isExitHeld || this.#openOutputs > 0) return;
+    if (this.#isOver || this.#exit === null || this.#isExitDelayed || this.#openOutputs > 0) return;
     const { client, streams, done } = this.#dependencies;
     this.#isOver = true;
     this.#resumeClient();

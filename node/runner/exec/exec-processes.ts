@@ -6,7 +6,7 @@ import type { AttemptEnd } from '../../../src/jobs/job.ts';
 import { attemptName, type AttemptKey } from '../../platform/attempts/attempt-layout.ts';
 import { SharedLimit } from '../../platform/shared-limit.ts';
 import type { EnteringProcess, ExecPreparation } from '../launch/enclosure.ts';
-import type { HoldOptions } from '../launch/exit-hold.ts';
+import type { ExitDelayOptions } from '../launch/exit-delay.ts';
 import type { JobProcesses } from '../launch/job-processes.ts';
 import { launchFailed } from '../launch/launch-failure.ts';
 import type { EnteringRequest, ProcessLauncher } from '../launch/launcher.ts';
@@ -56,7 +56,7 @@ export interface ExecDependencies extends Pipes {
   readonly entranceOf: (key: AttemptKey) => Entrance;
 }
 
-export interface ExecProcessesOptions extends HoldOptions {
+export interface ExecProcessesOptions extends ExitDelayOptions {
   /** The time between HUP and KILL when a client is gone. */
   readonly graceMs: number;
 }

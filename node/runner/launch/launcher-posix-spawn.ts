@@ -21,7 +21,7 @@ import {
   type Libc,
   type Memory,
 } from '../system/libc.ts';
-import { hadTermHandler } from './exit-hold.ts';
+import { hadTermHandler } from './exit-delay.ts';
 import type { ProcessLauncher, LaunchListener, LaunchRequest, OrphanPolicy, ProcessExit } from './launcher.ts';
 import { adoptOrphans, leaveOrphans } from './orphans.ts';
 

@@ -66,7 +66,7 @@ export class Starter {
    */
   readonly #claimed = new Set<string>();
   /** Attempts that wait until the runner process of an earlier version is replaced. */
-  readonly #heldBack = new Map<string, LiveJob>();
+  readonly #delayed = new Map<string, LiveJob>();
 
   constructor(dependencies: StarterDependencies, options: StarterOptions) {
     this.#dependencies = dependencies;
@@ -78,7 +78,7 @@ export class Starter {
     if (this.#claimed.has(name)) return;
     const isolation = this.#options.isolation(job.spec);
     if (typeof isolation !== 'string' && isolation.kind === 'outdated') {
-      this.#heldBack.set(name, job);
+      this.#delayed.set(name, job);
       return;
     }
     const makingRoom = this.#dependencies.disk.reserve(name, job.plan.demand.diskBytes);
@@ -170,14 +170,14 @@ export class Starter {
   /** Resets the bookkeeping for a newly connected runner process, which holds the given attempts. */
   connected(held: readonly AttemptKey[]): void {
     this.#claimed.clear();
-    this.#heldBack.clear();
+    this.#delayed.clear();
     for (const attempt of held) this.#claimed.add(attemptName(attempt));
   }
 
   /** Begins the attempts that were held back. Call it when the abilities of the runner process have changed. */
   resume(): void {
-    const jobs = [...this.#heldBack.values()];
-    this.#heldBack.clear();
+    const jobs = [...this.#delayed.values()];
+    this.#delayed.clear();
     for (const job of jobs) if (this.#isWanted(job)) this.begin(job);
   }
 
@@ -191,7 +191,7 @@ export class Starter {
     this.#dependencies.images.ended(attempt);
     this.#dependencies.disk.release(attemptName(attempt));
     this.#claimed.delete(attemptName(attempt));
-    this.#heldBack.delete(attemptName(attempt));
+    this.#delayed.delete(attemptName(attempt));
   }
 
   /** Awaits one preparation. If it fails, those of the inputs and of the image are aborted. */

@@ -9,7 +9,7 @@ import {
   STOPPED_RUNNER,
 } from '../../../node/runner/attempts/job-process.ts';
 import type { LaunchListener, LaunchRequest, ProcessExit } from '../../../node/runner/launch/launcher.ts';
-import { hadTermHandler } from '../../../node/runner/launch/exit-hold.ts';
+import { hadTermHandler } from '../../../node/runner/launch/exit-delay.ts';
 import { readProcessStat } from '../../../node/runner/processes/process-identity.ts';
 import { connectNode, tempDataDir } from './support.ts';
 
@@ -104,7 +104,7 @@ it('waits for a stalled sender of TERM after a short job that has a handler', ()
   expect(causeAfter(exit, STOPPED_RUNNER, { ranMs: 5, lateMs: 5 })).toBeNull();
 });
 
-it('reads the load only a few times while it holds an exit', () => {
+it('reads the load only a few times while it delays an exit', () => {
   const isOverloaded = vi.fn<() => boolean>(() => true);
   causeAfter({ exitCode: 0, signal: null, handlesTerm: true }, null, { ranMs: 5, lateMs: 300, isOverloaded });
   expect(isOverloaded).toHaveBeenCalledTimes(13);
@@ -122,7 +122,7 @@ it.each([
   await once(child, 'exit');
 });
 
-it('holds back the success of a job in an allocation of Slurm', async () => {
+it('delays the success of a job in an allocation of Slurm', async () => {
   vi.stubEnv('SLURM_JOB_ID', '12');
   onTestFinished(() => void vi.unstubAllEnvs());
   const node = await connectNode(tempDataDir());

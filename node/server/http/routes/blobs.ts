@@ -109,7 +109,7 @@ export async function serveBlob(
     case 'whole': {
       const { stream } = await blobs.open(name);
       const headers = { ...own, 'content-length': String(size) };
-      return { kind: 'stream', status: 200, headers, pieces: holdBackLastChunk(stream) };
+      return { kind: 'stream', status: 200, headers, pieces: delayLastChunk(stream) };
     }
     case 'part': {
       const { start, end } = range;
@@ -172,7 +172,7 @@ function matchesEtag(list: string, etag: string): boolean {
 /**
  * Sends the last piece only after the store has checked the whole blob, so that a damaged one never arrives complete.
  */
-export async function* holdBackLastChunk(stream: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+export async function* delayLastChunk(stream: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
   let last: Uint8Array | null = null;
   for await (const piece of stream) {
     if (last !== null) yield last;

@@ -3,8 +3,8 @@ import type { MessageStream } from '@libp2p/interface';
 import { describe, expect, it } from 'vitest';
 import {
   combineWindowUpdates,
-  HELD_BYTES_MAX,
-  HELD_STREAMS_MAX,
+  DELAYED_BYTES_MAX,
+  DELAYED_STREAMS_MAX,
   JOINED_BYTES_MAX,
   joinFramesOfTurn,
 } from '../../../../node/platform/libp2p/muxer-writes.ts';
@@ -24,13 +24,13 @@ function sendAll(frames: readonly string[]): string[] {
 
 describe('combineWindowUpdates', () => {
   it('gives each stream exactly the sum of its updates', () => {
-    const updates = [header(1, 10), header(3, 5), header(1, HELD_BYTES_MAX - 15)];
-    const combined = header(1, HELD_BYTES_MAX - 5) + header(3, 5);
+    const updates = [header(1, 10), header(3, 5), header(1, DELAYED_BYTES_MAX - 15)];
+    const combined = header(1, DELAYED_BYTES_MAX - 5) + header(3, 5);
     expect(sendAll([...updates, ...updates, header(1, 7)])).toEqual([combined, combined]);
   });
 
   it('remembers a limited number of streams', () => {
-    const updates = Array.from({ length: HELD_STREAMS_MAX }, (_, stream) => header(stream, 1));
+    const updates = Array.from({ length: DELAYED_STREAMS_MAX }, (_, stream) => header(stream, 1));
     expect(sendAll(updates)).toEqual([updates.join('')]);
   });
 

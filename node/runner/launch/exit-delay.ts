@@ -4,26 +4,26 @@ import type { ProcessExit } from './launcher.ts';
 
 /**
  * A machine that shuts down sends TERM to its processes one after another, and a job can answer that with any exit
- * code. So an exit is held back until the same TERM would have reached the runner.
+ * code. So an exit is delayed until the same TERM would have reached the runner.
  */
 
-const LONGEST_HOLD_MS = 300;
-/** A shorter process without a handler for TERM is held only until the runner has handled its pending signals. */
+const LONGEST_DELAY_MS = 300;
+/** A shorter process without a handler for TERM is delayed only until the runner has handled its pending signals. */
 const SHORT_RUN_MS = 20;
-/** The fraction of its duration for which any other process is held. */
-const HOLD_SHARE = 0.02;
+/** The fraction of its duration for which any other process is delayed. */
+const DELAY_SHARE = 0.02;
 /** Signal handlers are examined only for processes that ran this long. Reading them takes about 2 % of this time. */
 const EXAMINED_RUN_MS = 3;
 /**
  * The first and the longest pause between checks of the load; the pauses double. Compilers handle TERM, so in a build
- * on a busy machine every exit is held, and checks at the first interval would take most of the runner's processor
+ * on a busy machine every exit is delayed, and checks at the first interval would take most of the runner's processor
  * time.
  */
 const CHECK_MS = { first: 2, most: 32 };
 /** The exit code with which a shell reports that TERM has ended a command. */
 const TERMINATED_SHELL = 143;
 
-export interface HoldOptions {
+export interface ExitDelayOptions {
   /** Set if this machine is known to signal jobs well before their runner. */
   readonly signalOrder?: 'jobsFirst' | undefined;
   /** Returns whether processes are waiting for a processor. The sender of the signals may be among them. */
@@ -31,21 +31,21 @@ export interface HoldOptions {
 }
 
 /** Calls `release` when the exit can be taken as the process's own, unless the runner has received TERM by then. */
-export function holdExit(exit: ProcessExit, ranMs: number, options: HoldOptions, release: () => void): void {
+export function delayExit(exit: ProcessExit, ranMs: number, options: ExitDelayOptions, release: () => void): void {
   const { signalOrder, isOverloaded = hasWaitingProcesses } = options;
-  const latest = performance.now() + Math.min(exit.handlesTerm ? Infinity : ranMs, LONGEST_HOLD_MS);
+  const latest = performance.now() + Math.min(exit.handlesTerm ? Infinity : ranMs, LONGEST_DELAY_MS);
   // Handlers of signals run when the event loop polls, which it does between these two callbacks.
   const releaseAfterSignals = (): void => void setImmediate(() => setImmediate(release));
   function check(pauseMs: number = CHECK_MS.first): void {
     const leftMs = latest - performance.now();
-    // The exit is held only while the machine is overloaded, so other processes use the processors meanwhile.
+    // The exit is delayed only while the machine is overloaded, so other processes use the processors meanwhile.
     if (leftMs <= 0 || !isOverloaded()) return releaseAfterSignals();
     setTimeout(() => check(Math.min(2 * pauseMs, CHECK_MS.most)), Math.min(pauseMs, Math.ceil(leftMs)));
   }
   const isTerminated = exit.signal === 'SIGTERM' || exit.exitCode === TERMINATED_SHELL;
-  if (isTerminated || signalOrder === 'jobsFirst') setTimeout(releaseAfterSignals, LONGEST_HOLD_MS);
+  if (isTerminated || signalOrder === 'jobsFirst') setTimeout(releaseAfterSignals, LONGEST_DELAY_MS);
   else if (ranMs < SHORT_RUN_MS && !exit.handlesTerm) releaseAfterSignals();
-  else setTimeout(check, Math.min(ranMs * HOLD_SHARE, LONGEST_HOLD_MS));
+  else setTimeout(check, Math.min(ranMs * DELAY_SHARE, LONGEST_DELAY_MS));
 }
 
 /**
