@@ -6,7 +6,7 @@ import type { TestStep } from '../frameworks/common/framework.ts';
 import { lastLine } from '../results/describe-case.ts';
 import type { CopyWorkspace } from '../workers/copy-workspace.ts';
 import { type Slot, withMethods, WorkerLost } from '../workers/workspace.ts';
-import { HeldScript } from './held-script.ts';
+import { InterceptedScript } from './intercepted-script.ts';
 
 export interface AssistantDependencies {
   /** The steps of the script as a whole command. */
@@ -24,7 +24,7 @@ export interface AssistantDependencies {
  */
 export class Assistant {
   /** The running script, or null if it is not running. */
-  script: HeldScript | null = null;
+  script: InterceptedScript | null = null;
   readonly #slot: Slot<CopyWorkspace>;
   readonly #dependencies: AssistantDependencies;
   readonly #called = Promise.withResolvers<void>();
@@ -48,7 +48,7 @@ export class Assistant {
 
   /** Whether the assistant is running the script's own steps, which may change what other workers share. */
   get isAdvancing(): boolean {
-    return this.script?.held.size === 0;
+    return this.script?.intercepted.size === 0;
   }
 
   /** Gets a machine and a copy of the project, unless the assistant has them. */
@@ -96,7 +96,7 @@ export class Assistant {
       await using copy = await this.#slot.open(signal, () => undefined);
       await steps.setUp(copy, signal);
       await abortable(this.#called.promise, signal);
-      const script = new HeldScript(copy, onChange);
+      const script = new InterceptedScript(copy, onChange);
       const workspace = withMethods(copy, { run: (...args) => script.run(...args) });
       this.script = script;
       await using running = new RunningStep(workspace, step(), { signal, outputTimeoutMs: LIMITS.testSilenceMs });

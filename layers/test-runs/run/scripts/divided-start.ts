@@ -18,7 +18,7 @@ import {
   WorkerLost,
   type Workspace,
 } from '../workers/workspace.ts';
-import type { Entering, HeldScript } from './held-script.ts';
+import type { Entering, InterceptedScript } from './intercepted-script.ts';
 import { type Label, filtersFor, labelled, withBothLabels } from './labels.ts';
 import { mayRunBesideOthers, type FrameworkStart } from './start.ts';
 
@@ -64,7 +64,7 @@ export interface DividedStartOptions {
 /** A file that the steps of a start have changed. */
 interface Change {
   /** The script whose worker has the complete file, or null if no worker has. */
-  readonly owner: HeldScript | null;
+  readonly owner: InterceptedScript | null;
   /** Whether the file is a report of all batches, and not what a test has left. */
   readonly isReport: boolean;
 }
@@ -79,7 +79,7 @@ export class DividedStart implements Entering {
   /** The folder of the project in which changed files are attributed to these tests. */
   readonly scope: string;
   /** The script in whose place the latest step has run. */
-  lastScript: HeldScript | null = null;
+  lastScript: InterceptedScript | null = null;
   /** The scheduler of the tests, which is null until they are listed. */
   scheduler: Scheduler | null = null;
   /** How many workers can have a share of the tests. */
@@ -101,7 +101,7 @@ export class DividedStart implements Entering {
   /** The files that the tests have changed, by their paths in the project. */
   readonly #changes = new Map<string, Change>();
   /** The workspaces of the scripts, which stay open so that their changes can be undone. */
-  readonly #entered = new Map<HeldScript, Workspace>();
+  readonly #entered = new Map<InterceptedScript, Workspace>();
 
   constructor(options: DividedStartOptions) {
     this.#options = options;
@@ -195,7 +195,7 @@ export class DividedStart implements Entering {
   }
 
   /** Wraps the workspace of a script, so that the files that its steps change are recorded. */
-  follow(workspace: Workspace, script: HeldScript): Workspace {
+  follow(workspace: Workspace, script: InterceptedScript): Workspace {
     this.#entered.set(script, workspace);
     return withMethods(workspace, {
       run: async (step, folder, control) => {
@@ -230,7 +230,7 @@ export class DividedStart implements Entering {
   }
 
   /** Restores the files of a script as they were before these tests. If that fails, so does the script. */
-  async undo(script: HeldScript, signal: AbortSignal): Promise<void> {
+  async undo(script: InterceptedScript, signal: AbortSignal): Promise<void> {
     try {
       await this.#entered.get(script)?.reset(signal);
     } catch (error) {
@@ -246,7 +246,7 @@ export class DividedStart implements Entering {
   }
 
   /** Returns a file that this script would find in another state if the framework had run by itself. */
-  findPartialFile(script: HeldScript): string | undefined {
+  findPartialFile(script: InterceptedScript): string | undefined {
     const matters = (path: string): boolean => isOutput(path) || RAW_COVERAGE.test(path);
     const isPartial = (path: string, { owner }: Change): boolean => owner !== script || IN_BATCH_OUTPUT.test(path);
     return this.#changes.entries().find(([path, change]) => isPartial(path, change) && matters(path))?.[0];

@@ -31,7 +31,7 @@ const SHIMS = [
 /** The exit code of ask.sh if the framework should run its tests itself. */
 const RUN = 200;
 
-/** What a held process does: it runs its tests itself, or ends with this exit code. */
+/** What an intercepted process does: it runs its tests itself, or ends with this exit code. */
 export type StartAnswer = 'run' | number;
 
 /**

@@ -21,8 +21,8 @@ import { ScriptRun } from './script-run.ts';
 // 1. `runScript` gives an outer scheduler the script as its only test. The first worker of each pool runs it
 //    (`script-run.ts`) with hooks: shims in PATH, and code that Node and Python load (`hooks.ts`).
 // 2. A hook calls `ask.sh`, which saves the start's folder, variables and limits, writes the id of its request to a
-//    FIFO, and waits on a second FIFO. Another command in the worker's job prints the requests, and `held-script.ts`
-//    reads them from its output.
+//    FIFO, and waits on a second FIFO. Another command in the worker's job prints the requests, and
+//    `intercepted-script.ts` reads them from its output.
 // 3. `script-run.ts` detects the framework. The answer is `run` if there is none, or if the tests must run in that very
 //    process, for example because the script reads its output. The process then continues unchanged.
 // 4. Otherwise `divided-start.ts` lists and runs the tests with an inner scheduler. Its batches run beside the paused

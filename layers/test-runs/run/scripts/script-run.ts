@@ -15,7 +15,7 @@ import { hasConsent } from '../settings/settings.ts';
 import type { CopyWorkspace } from '../workers/copy-workspace.ts';
 import { type FinishedStep, type Slot, type StepControl, withMethods } from '../workers/workspace.ts';
 import { DividedStart, NoTests, scopeOf } from './divided-start.ts';
-import { HeldScript } from './held-script.ts';
+import { InterceptedScript } from './intercepted-script.ts';
 import type { StartAnswer } from './hooks.ts';
 import { Labels } from './labels.ts';
 import { ScriptWorkers } from './script-workers.ts';
@@ -34,7 +34,7 @@ export interface ScriptRunOptions {
 
 /** What the first worker has learned about a start. It holds for all attempts of the script. */
 interface Decision {
-  /** The answer for the held process, or null if the tests were stopped because the script had ended. */
+  /** The answer for the intercepted process, or null if the tests were stopped because the script had ended. */
   readonly answer: StartAnswer | null;
   readonly divided?: DividedStart;
   /** Why the framework runs its tests itself. */
@@ -57,8 +57,8 @@ const FAILED_LAST_RUN =
 
 /**
  * The run of a script in one test pool. To the scheduler the script is one test, which the first worker runs. Each
- * start of a framework in it is held while its tests are divided, and then ends with their verdict. So the script
- * decides what that verdict means.
+ * start of a framework in it is intercepted while its tests are divided, and then ends with their verdict. So the
+ * script decides what that verdict means.
  *
  * Dividing repeats the earlier steps on other workers, and hides the tests' effects from the later ones. So if the script
  * has other steps, its tests run in their place on the first worker, unless the user has asked for workers or services.
@@ -79,7 +79,7 @@ export class ScriptRun implements AsyncDisposable {
   #stopTests = new AbortController();
   /**
    * How further attempts run. When it is `settled`, another attempt would add nothing. When it is `whole`, further
-   * attempts hold no start.
+   * attempts intercept no start.
    */
   #state: 'dividing' | 'settled' | 'whole' = 'dividing';
   /** How the attempts of a settled script end. */
@@ -118,7 +118,7 @@ export class ScriptRun implements AsyncDisposable {
     return this.#hasNoTests;
   }
 
-  /** Wraps a slot, so that its worker is the first worker, which runs the script with its starts held. */
+  /** Wraps a slot, so that its worker is the first worker, which runs the script with its starts intercepted. */
   leading(slot: Slot<CopyWorkspace>): Slot {
     return {
       ...slot,
@@ -157,7 +157,7 @@ export class ScriptRun implements AsyncDisposable {
       return { ...this.#settledEnd, folder, root: copy.work };
     }
     const reached = new Set<string>();
-    const script: HeldScript = new HeldScript(copy, (start) => {
+    const script: InterceptedScript = new InterceptedScript(copy, (start) => {
       reached.add(start.key);
       this.#answer(script, start).catch((error: unknown) => script.fail(error));
     });
@@ -188,10 +188,12 @@ export class ScriptRun implements AsyncDisposable {
     return { ...ran, ...files, ...(isSettled && { omitsSummary: true }) };
   }
 
-  /** Runs a further attempt without holding any start. It needs the hooks to learn whether a framework has failed. */
+  /**
+   * Runs a further attempt without intercepting any start. It needs the hooks to learn whether a framework has failed.
+   */
   #runWhole(copy: CopyWorkspace, step: TestStep, folder: string, control: StepControl): Promise<FinishedStep> {
     if (!this.#hasRefusals) return copy.run(step, folder, control);
-    const script: HeldScript = new HeldScript(copy, (start) => script.answer(start, 'run'));
+    const script: InterceptedScript = new InterceptedScript(copy, (start) => script.answer(start, 'run'));
     return script.run(step, folder, control);
   }
 
@@ -241,11 +243,11 @@ export class ScriptRun implements AsyncDisposable {
     this.#becomesWhole.resolve();
   }
 
-  async #answer(script: HeldScript, start: FrameworkStart): Promise<void> {
+  async #answer(script: InterceptedScript, start: FrameworkStart): Promise<void> {
     const { signal } = this.#stopTests;
     let decision = await this.#record(start, this.#decisions.get(start.key) ?? this.#decide(start, signal));
     const { divided } = decision;
-    if (divided !== undefined && script.held.has(start.key)) {
+    if (divided !== undefined && script.intercepted.has(start.key)) {
       if (this.#mustRepeat(divided, script))
         decision = await this.#record(start, this.#repeat({ ...decision, divided }, { script, start }, signal));
       else await script.remove(divided.recordsOfFailures());
@@ -271,7 +273,7 @@ export class ScriptRun implements AsyncDisposable {
     return await this.#unlessRefused(start, signal, async () => {
       const framework = await script.detect({ command: start.command, folder, env: start.env });
       if (framework === null) return { answer: 'run' };
-      this.#expectHoldable(start);
+      this.#expectInterceptable(start);
       const isLast = this.#nameOf(start) === `\`${script.lastStart}\``;
       const placement = this.#placementOf(start, isLast ? undefined : framework.ownBuildFolder);
       const label = this.#divided.get(start.key)?.label ?? this.#labels.next(folder, text);
@@ -305,7 +307,7 @@ export class ScriptRun implements AsyncDisposable {
   }
 
   /** @throws NotDivided if the tests must run in the very process that the script has started */
-  #expectHoldable({ output, hasInput, wrapper }: FrameworkStart): void {
+  #expectInterceptable({ output, hasInput, wrapper }: FrameworkStart): void {
     if (output === 'redirected')
       throw new NotDivided('the script may read its output; to divide it, pass only its command');
     if (hasInput) throw new NotDivided('the script gives it input');
@@ -336,7 +338,7 @@ export class ScriptRun implements AsyncDisposable {
   }
 
   /** Returns whether the later steps of this script would lack something that the tests have left. */
-  #mustRepeat(divided: DividedStart, script: HeldScript): boolean {
+  #mustRepeat(divided: DividedStart, script: InterceptedScript): boolean {
     if (!this.#options.script.hasOtherSteps || divided.isLast) return false;
     if (divided.isInPlace) return divided.lastScript !== script || divided.endsInPart;
     // The effects of the tests may be what has failed the earlier attempt.
@@ -355,7 +357,7 @@ export class ScriptRun implements AsyncDisposable {
    */
   async #repeat(
     earlier: Decision & { readonly divided: DividedStart },
-    { script, start }: { readonly script: HeldScript; readonly start: FrameworkStart },
+    { script, start }: { readonly script: InterceptedScript; readonly start: FrameworkStart },
     signal: AbortSignal,
   ): Promise<Decision> {
     const { context } = this.#options;

@@ -4,7 +4,7 @@ import { GRACE_MS } from '../dispatch/dispatcher.ts';
 import type { CopyWorkspace } from '../workers/copy-workspace.ts';
 import { type Site, type Slot, withMethods, WorkerLost, type Workspace } from '../workers/workspace.ts';
 import type { DividedStart } from './divided-start.ts';
-import type { HeldScript } from './held-script.ts';
+import type { InterceptedScript } from './intercepted-script.ts';
 import { Assistant, type AssistantDependencies } from './assistant.ts';
 import type { StartAnswer } from './hooks.ts';
 
@@ -29,7 +29,7 @@ interface Seat {
 /** Lends the workers of one pool to the open starts of a script, and moves the assistants on to those starts. */
 export class ScriptWorkers implements AsyncDisposable {
   /** The script whose exit code counts, or null between its attempts. */
-  first: HeldScript | null = null;
+  first: InterceptedScript | null = null;
   /** Whether an assistant has taken part in a start. */
   haveHelped = false;
   /** The answers that the first worker has received, by the keys of its starts. */
@@ -126,8 +126,8 @@ export class ScriptWorkers implements AsyncDisposable {
       if (index < demand) assistant?.call();
       const script = assistant?.script;
       if (!script) continue;
-      const isBehind = index < demand && shared.some(({ start }) => !script.held.has(start.key));
-      for (const start of script.held.values()) {
+      const isBehind = index < demand && shared.some(({ start }) => !script.intercepted.has(start.key));
+      for (const start of script.intercepted.values()) {
         const answer = this.#answers.get(start.key);
         if (answer !== undefined && isBehind) script.answer(start, answer);
       }
@@ -167,7 +167,7 @@ export class ScriptWorkers implements AsyncDisposable {
       // A called assistant counts as placed before it reaches the start, so that the first batches leave tests for it.
       if (seat.assistant?.isCalled && seat.worksOn === null) onPlaced();
       const script = this.#scriptOf(seat);
-      const start = script?.held.get(divided.start.key);
+      const start = script?.intercepted.get(divided.start.key);
       if (script && start && this.#nextFor(seat) === divided) {
         seat.worksOn = divided;
         this.haveHelped ||= seat.assistant !== null;
@@ -217,7 +217,7 @@ export class ScriptWorkers implements AsyncDisposable {
     const needsAssistant = (divided: DividedStart): boolean =>
       !divided.needsFirstWorker && workersOf(divided) < this.#demandOf(divided);
     return [...seat.wantedBy]
-      .filter(({ start }) => this.#scriptOf(seat)?.held.has(start.key))
+      .filter(({ start }) => this.#scriptOf(seat)?.intercepted.has(start.key))
       .filter((divided) => seat.assistant === null || needsAssistant(divided))
       .toSorted((a, b) => workersOf(a) - workersOf(b))[0];
   }
@@ -227,7 +227,7 @@ export class ScriptWorkers implements AsyncDisposable {
     return this.#repeatsTests && scheduler !== null ? Infinity : units;
   }
 
-  #scriptOf({ assistant }: Seat): HeldScript | null {
+  #scriptOf({ assistant }: Seat): InterceptedScript | null {
     return assistant === null ? this.first : assistant.script;
   }
 }

@@ -133,7 +133,7 @@ export function findSwappedVariable(
   return differing.find((name) => isEqual(taken, later, name));
 }
 
-/** Returns whether other parts of the script may change files while this start is held. */
+/** Returns whether other parts of the script may change files while this start is intercepted. */
 export function mayRunBesideOthers({ output, env }: FrameworkStart): boolean {
   return output === 'labelled' || /(^| )(-j|--jobserver)/.test(env['MAKEFLAGS'] ?? '');
 }

@@ -45,7 +45,9 @@ export async function detectCommand(request: FrameworkRequest, detect: Detect): 
   return scriptFramework(request, detectStart);
 }
 
-/** A program of GoogleTest has no hook that could hold it. So it replaces a script that does nothing but start it. */
+/**
+ * A program of GoogleTest has no hook that could intercept it. So it replaces a script that does nothing but start it.
+ */
 async function detectGoogleTestInScript(request: FrameworkRequest): Promise<Framework | null> {
   const command = request.name === null ? shapeOf(request.command, request.folder).equivalent : null;
   return command?.[0]?.startsWith('./') ? await orWhole(detectGoogleTest)({ ...request, command }) : null;

@@ -18,13 +18,13 @@ export interface Entering {
   readonly onUnrestored: (paths: readonly string[]) => void;
 }
 
-/** One execution of a script on one worker. Each start of a framework is held until it gets its answer. */
-export class HeldScript {
+/** One execution of a script on one worker. Each start of a framework is intercepted and waits for its answer. */
+export class InterceptedScript {
   readonly #copy: CopyWorkspace;
   readonly #onStart: (start: FrameworkStart) => void;
   readonly #starts = `starts/${randomUUID()}`;
   /** The starts that wait for an answer, by their keys. */
-  readonly #held = new Map<string, FrameworkStart>();
+  readonly #intercepted = new Map<string, FrameworkStart>();
   readonly #failed = new AbortController();
   readonly #beganMs = performance.now();
   #pauseLimits: StepControl['pauseLimits'];
@@ -34,8 +34,8 @@ export class HeldScript {
     this.#onStart = onStart;
   }
 
-  get held(): ReadonlyMap<string, FrameworkStart> {
-    return this.#held;
+  get intercepted(): ReadonlyMap<string, FrameworkStart> {
+    return this.#intercepted;
   }
 
   get ageMs(): number {
@@ -68,15 +68,15 @@ export class HeldScript {
     } finally {
       ended.abort();
       requests.stop();
-      this.#held.clear();
+      this.#intercepted.clear();
     }
   }
 
   async #receive(output: AsyncIterable<Uint8Array>, ended: AbortSignal): Promise<void> {
     for await (const start of readStarts(output, this.#copy.work)) {
       if (ended.aborted || this.#failed.signal.aborted) continue;
-      this.#held.set(start.key, start);
-      if (this.#held.size === 1) this.#pauseLimits?.(true);
+      this.#intercepted.set(start.key, start);
+      if (this.#intercepted.size === 1) this.#pauseLimits?.(true);
       this.#onStart(start);
     }
     throw new WorkerLost('the shell that watches its script has ended');
@@ -84,14 +84,14 @@ export class HeldScript {
 
   /** Stops the script and the steps in its starts, so that they throw this error. */
   fail(error: unknown): void {
-    this.#held.clear();
+    this.#intercepted.clear();
     this.#failed.abort(error);
   }
 
-  /** Lets a held process continue or end. It does nothing if the start is no longer held. */
+  /** Lets an intercepted process continue or end. It does nothing if the start no longer waits. */
   answer({ key, id }: FrameworkStart, answer: StartAnswer): void {
-    if (!this.#held.delete(key)) return;
-    if (this.#held.size === 0) this.#pauseLimits?.(false);
+    if (!this.#intercepted.delete(key)) return;
+    if (this.#intercepted.size === 0) this.#pauseLimits?.(false);
     this.#copy.runScript(answering(this.#starts, id, answer)).catch((error: unknown) => this.fail(error));
   }
 
@@ -104,7 +104,7 @@ export class HeldScript {
   }
 
   /**
-   * Returns a workspace whose steps run as the held process would: in its folder, with its variables and its
+   * Returns a workspace whose steps run as the intercepted process would: in its folder, with its variables and its
    * interpreter. If that workspace is lost, the files of the script are in an unknown state, so the script fails too.
    */
   async enter(start: FrameworkStart, { scope, onUnrestored }: Entering, signal: AbortSignal): Promise<Workspace> {
