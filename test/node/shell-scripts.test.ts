@@ -5,7 +5,11 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { readFrame } from '../../layers/gitlab/runner-api/translation/frames.ts';
 import { framedLines, OUTPUTS_FOLDER } from '../../layers/gitlab/runner-api/translation/script.ts';
-import { heldJobSpec, IMAGE_COMMAND, KEEP_ALIVE_SCRIPT } from '../../node/platform/held-job/held-job.ts';
+import {
+  reservationJobSpec,
+  IMAGE_COMMAND,
+  KEEP_ALIVE_SCRIPT,
+} from '../../node/platform/reservation-job/reservation-job.ts';
 import { userData } from '../../node/pools/ec2/user-data.ts';
 import { workerScript } from '../../node/pools/worker-script.ts';
 import { shellCode } from '../../src/base/shell-code.ts';
@@ -108,9 +112,9 @@ describe.each([['dash'], ['bash'], ['busybox', 'sh']])('in %s', needs('busybox')
     ]);
   });
 
-  it('a held job ends with the exit code of an interactive command', async () => {
+  it('a reservation job ends with the exit code of an interactive command', async () => {
     const { run } = await folderWith();
-    const job = heldJobSpec({}).command?.[2];
+    const job = reservationJobSpec({}).command?.[2];
     const client = `${KEEP_ALIVE_SCRIPT}\n${IMAGE_COMMAND}\n${code('cli/commands/jobs/run-interactive')}`;
     // With this stand-in for `sleep`, the job's timer ends with the outer shell, and neither earlier nor a minute later.
     const timer = 'sleep() { while kill -0 $$; do command sleep 0.1; done; exit; }';

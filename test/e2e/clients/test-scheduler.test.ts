@@ -3,7 +3,7 @@ import { chmodSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { untilRunning } from '../../../src/client/until-running.ts';
-import { KEEP_ALIVE_SCRIPT, heldJobSpec } from '../../../node/platform/held-job/held-job.ts';
+import { KEEP_ALIVE_SCRIPT, reservationJobSpec } from '../../../node/platform/reservation-job/reservation-job.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { startHere } from '../../support/command-line/command-here.ts';
 import { cleanEnvironment } from '../../support/nodes/node-process.ts';
@@ -205,7 +205,7 @@ describe('quorate test on three nodes', () => {
 
   // That happens to the commands of a killed client after `execResumeMs`.
   it('leaves no job when the command that holds it is hung up', async () => {
-    const { id } = await client.jobs.submit(heldJobSpec({}));
+    const { id } = await client.jobs.submit(reservationJobSpec({}));
     await untilRunning(client, id, new AbortController().signal);
     const session = await client.jobs.exec(id, {
       command: ['sh', '-c', `${KEEP_ALIVE_SCRIPT}; echo held; exec sleep 600`],

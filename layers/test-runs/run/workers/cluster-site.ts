@@ -10,7 +10,7 @@ import { createWithDefaultLease } from '../../../../src/client/resources/group-l
 import { checkJobSpec } from '../../../../src/jobs/check-spec.ts';
 import { DEVICES_WITHHELD } from '../../../../src/resources/devices.ts';
 import { untilRunning } from '../../../../src/client/until-running.ts';
-import { heldJobSpec } from '../../../../node/platform/held-job/held-job.ts';
+import { reservationJobSpec } from '../../../../node/platform/reservation-job/reservation-job.ts';
 import { describeEnd } from '../../../../node/client/job-exit.ts';
 import { nullOn } from '../../../../node/client/retry-request.ts';
 import { awaitedByField } from '../../../../node/client/waiting-job.ts';
@@ -217,7 +217,7 @@ function patienceOf({ workers }: SiteRequest): number {
 }
 
 function measureCapacity(client: QuorateClient, worker: JobTemplate, signal: AbortSignal): Promise<JobCapacityView> {
-  return client.call('POST /v1/capacity', { body: heldJobSpec(worker), repeat: 'always', signal });
+  return client.call('POST /v1/capacity', { body: reservationJobSpec(worker), repeat: 'always', signal });
 }
 
 /**
@@ -279,7 +279,7 @@ async function startWorker(
   signal: AbortSignal,
   onPlaced: () => void,
 ): Promise<JobView> {
-  const { id } = await submitWithCache(heldJobSpec(worker), (spec) => client.jobs.submit(spec, { signal }));
+  const { id } = await submitWithCache(reservationJobSpec(worker), (spec) => client.jobs.submit(spec, { signal }));
   try {
     return await untilRunning(client, id, signal, onPlaced);
   } catch (error) {

@@ -2,7 +2,7 @@ import type { JobView } from '../../../../src/api/views/views.ts';
 import { quote } from '../../../../src/base/text.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import type { ExecSession } from '../../../../src/client/streams/exec-in-job.ts';
-import { KEEP_ALIVE_SCRIPT } from '../../../../node/platform/held-job/held-job.ts';
+import { KEEP_ALIVE_SCRIPT } from '../../../../node/platform/reservation-job/reservation-job.ts';
 import { exitCodeOfSignal } from '../../../../node/client/job-exit.ts';
 import { ControlShell } from './control-shell.ts';
 import { CopyWorkspace, type WorkerHost } from './copy-workspace.ts';
@@ -35,7 +35,7 @@ export async function jobWorkspace(
 ): Promise<CopyWorkspace> {
   const names = ['QUORATE_DEVICE_LABELS', 'QUORATE_TOKEN', ...(job.spec.secrets ?? [])];
   const openShell = (): Promise<ExecSession> => client.jobs.exec(job.id, { command: ['sh', '-s'] });
-  const control = new ControlShell((input, sink) => startIn(openShell(), holding(input), sink));
+  const control = new ControlShell((input, sink) => startIn(openShell(), keepingJobAlive(input), sink));
   // The shell of the first step starts while the project is copied. If no step uses it, it ends with the job.
   const unused = [openShell()];
   void Promise.allSettled(unused);
@@ -68,7 +68,7 @@ export async function jobWorkspace(
 }
 
 /** Wraps the input of a shell, so that this shell keeps the job alive until the input ends. */
-async function* holding(input: AsyncIterable<string>): AsyncGenerator<string, void> {
+async function* keepingJobAlive(input: AsyncIterable<string>): AsyncGenerator<string, void> {
   yield `${KEEP_ALIVE_SCRIPT}\n`;
   yield* input;
   yield 'echo 0 >&9\n';

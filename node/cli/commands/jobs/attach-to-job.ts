@@ -16,8 +16,8 @@ import { execInJob, type AttachedCommand } from './exec.ts';
 const END_MS = 2_000;
 
 /**
- * Waits until a held job runs, and starts its command with the streams or the terminal of this program. The job ends
- * when this program exits.
+ * Waits until a reservation job runs, and starts its command with the streams or the terminal of this program.
+ * The job ends when this program exits.
  */
 export function attachToJob(
   context: ActionContext,

@@ -3,7 +3,11 @@ import { shellCode } from '../../../../src/base/shell-code.ts';
 import { shorten } from '../../../../src/base/text.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
-import { heldJobSpec, IMAGE_COMMAND, KEEP_ALIVE_SCRIPT } from '../../../platform/held-job/held-job.ts';
+import {
+  reservationJobSpec,
+  IMAGE_COMMAND,
+  KEEP_ALIVE_SCRIPT,
+} from '../../../platform/reservation-job/reservation-job.ts';
 import type { ActionContext } from '../../terminal/result.ts';
 import { attachToJob } from './attach-to-job.ts';
 import type { ExecStreams } from './exec.ts';
@@ -17,7 +21,7 @@ export async function runInteractive(
   spec: JobSpec,
   streams: ExecStreams,
 ): Promise<number> {
-  const { id } = await client.jobs.submit(heldJobSpec({ name: titleOf(spec), ...spec }));
+  const { id } = await client.jobs.submit(reservationJobSpec({ name: titleOf(spec), ...spec }));
   const script = [KEEP_ALIVE_SCRIPT, IMAGE_COMMAND, RUN_COMMAND].join('\n');
   return await attachToJob(context, client, id, { command: ['sh', '-c', script, 'sh', ...spec.command], streams });
 }

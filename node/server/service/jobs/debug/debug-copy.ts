@@ -8,10 +8,15 @@ import { DEBUG_LABEL, EXEC_LABEL, SUPPORTS_DEBUGGING } from '../../../../../src/
 import type { FinalJob } from '../../../../../src/jobs/job.ts';
 import { specWithRaisedMemory } from '../../../../../src/jobs/more-memory.ts';
 import type { JobSpec } from '../../../../../src/jobs/spec.ts';
-import { heldImage, heldJobScript, IMAGE_COMMAND, KEEP_ALIVE_SCRIPT } from '../../../../platform/held-job/held-job.ts';
+import {
+  reservationJobImage,
+  reservationJobScript,
+  IMAGE_COMMAND,
+  KEEP_ALIVE_SCRIPT,
+} from '../../../../platform/reservation-job/reservation-job.ts';
 
-// The copy of a job for debugging is a held job with the surroundings of the original. The original's command runs
-// only when a client starts it.
+// The copy of a job for debugging is a reservation job with the surroundings of the original. The original's
+// command runs only when a client starts it.
 
 const SESSION = shellCode(readFileSync(new URL('./session.sh', import.meta.url), 'utf8'));
 const HOOK = shellCode(readFileSync(new URL('./hook.sh', import.meta.url), 'utf8'));
@@ -77,8 +82,8 @@ export function debugCopyOf(original: FinalJob, id: JobId): JobSpec {
   const timeoutMs = Math.min((original.plan.timeoutMs ?? 0) + LIMITS.debugMs, LIMITS.timeoutMaxMs);
   return {
     ...Object.fromEntries(Object.entries(spec).filter(([field]) => FIELDS[field as keyof JobSpec] === 'kept')),
-    ...(image !== undefined && { image: heldImage(image) }),
-    command: [shellOf(spec), '-c', [nameJob(id), FIND_PROGRAMS, heldJobScript(KEEP_INPUT)].join('\n')],
+    ...(image !== undefined && { image: reservationJobImage(image) }),
+    command: [shellOf(spec), '-c', [nameJob(id), FIND_PROGRAMS, reservationJobScript(KEEP_INPUT)].join('\n')],
     name: shorten(`debug ${spec.name ?? original.id}`),
     ...(hasSteps(spec) && { stdin: `quorate_copy=true\n${spec.stdin}` }),
     labels: { [DEBUG_LABEL]: original.id },

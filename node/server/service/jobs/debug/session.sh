@@ -1,5 +1,5 @@
 # Runs the command of a job, which is the arguments, in its copy, and opens a shell. Then it writes the exit code to the
-# held job at descriptor 9.
+# reservation job at descriptor 9.
 #
 # The command writes to a pipe, as it does in the original, where no pager starts. The shell gets the streams of the
 # client, which descriptors 7 and 8 keep.

@@ -1,4 +1,5 @@
-# The script of a held job. It ends after the client's command, with the exit code that this command writes to `$quorate_pipe`.
+# The script of a reservation job. It ends after the client's command, with the exit code that this command
+# writes to `$quorate_pipe`.
 # shellcheck disable=SC2154 # A line before this code sets `quorate_pipe`.
 
 # How long the job waits for its command to start. The client may be gone before it has started one.
