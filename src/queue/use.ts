@@ -104,7 +104,7 @@ export function limitInTheWay(
     if (most === null) return null;
     // A limit below the minimum still allows one job, unless it is 0.
     const least = counting === 'requested' ? 0 : Math.min(minimum, Math.max(most, 1));
-    // Rounded-up amounts do not hold back larger jobs. Otherwise a parent that requests nothing would block its own
+    // Rounded-up amounts do not block larger jobs. Otherwise a parent that requests nothing would block its own
     // children.
     if (demand[limit] >= least) return passing(limit, demand[limit], taken[limit], most);
     return passing(limit, least, taken[limit] + extra, most);
@@ -119,7 +119,7 @@ export function limitInTheWay(
 /**
  * Returns a limit if one more job would make a project's `extraCpuMilli` exceed the processors of the cluster, and
  * otherwise null. The limit is needed because jobs that request no processor always fit on a runner, so fair share
- * never holds them back.
+ * never blocks them.
  */
 export function capacityInTheWay(
   { extraCpuMilli }: ResourceUse,

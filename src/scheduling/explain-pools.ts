@@ -38,12 +38,12 @@ export interface PoolExplanation {
 
 /**
  * Returns what each pool that serves the job's project does for the job.
- * @param queue `holds` if a pause or a limit keeps the job from starting anywhere
+ * @param queue `blocks` if a pause or a limit keeps the job from starting anywhere
  */
 export function explainPools(
   state: ClusterState,
   plan: JobPlan,
-  queue: 'holds' | 'admits',
+  queue: 'blocks' | 'admits',
   now: Timestamp,
 ): PoolExplanation[] {
   const pools = poolsServing(state.pools.values(), plan.project);
@@ -67,7 +67,7 @@ export function explainPools(
       const obstacle = decided?.obstacles.find((one) => one.pool === name);
       if (obstacle?.kind === 'mismatch') return { name, outlook: 'unsuitable', reason: obstacle.message };
       const machines = machinesOf.get(name) ?? [];
-      const outlook = queue === 'holds' || decided?.kind === 'held' ? 'held' : outlookOf(pool, machines, decided, now);
+      const outlook = queue === 'blocks' || decided?.kind === 'held' ? 'held' : outlookOf(pool, machines, decided, now);
       // Only the manager remembers how ended machines differed from the settings. It would have requested a machine if
       // they suited this job, so the mismatch that it reported is taken as the reason.
       if (outlook === 'open' && machines.length === 0 && pool.mismatch !== undefined)

@@ -32,7 +32,7 @@ import { type Allocation, type ClusterState, isLive, projectSettingsOf, queueSet
 import { Deadlocks } from './deadlocks.ts';
 import { explainPools, type PoolExplanation } from './explain-pools.ts';
 import { findObstacles, type RunnerObstacle } from './obstacles.ts';
-import { isHeldByParents } from './parents.ts';
+import { isBlockedByParents } from './parents.ts';
 
 /** Why a job is in its current state, as data. */
 export type Explanation = StateExplanation & {
@@ -250,9 +250,9 @@ function explainQueued(state: ClusterState, job: QueuedJob, now: Timestamp): Exp
     endingSoon: serving.length - lasting.length,
     ...(ready.length < lasting.length && { precaution: lasting.length - ready.length }),
   };
-  const held = queueReasons(state, plan, runners.length);
+  const restrictions = queueReasons(state, plan, runners.length);
   const reasons: Reason[] = [
-    ...held,
+    ...restrictions,
     countExcluded('lost', runners, ({ record }) => record.state === 'lost'),
     countExcluded('draining', runners, ({ record }) => record.state !== 'lost' && !takesJobs(record)),
     countExcluded('executor', runners, ({ record }) => takesJobs(record) && !isOpenTo(record, plan)),
@@ -260,11 +260,12 @@ function explainQueued(state: ClusterState, job: QueuedJob, now: Timestamp): Exp
     ...constraintReasons(plan, ready),
     ...resourceReasons(plan, ready),
     parentsReason(state, plan, ready),
-  ].filter((reason) => reason.runners > 0 || held.includes(reason));
+  ].filter((reason) => reason.runners > 0 || restrictions.includes(reason));
   const obstacles = findObstacles(state, runners, plan, now);
-  const fitting = held.length > 0 ? 0 : obstacles.reduce((left, obstacle) => left - obstacle.runners, runners.length);
+  const fitting =
+    restrictions.length > 0 ? 0 : obstacles.reduce((left, obstacle) => left - obstacle.runners, runners.length);
   const ahead = state.queue.ahead(job);
-  const pools = explainPools(state, plan, held.length > 0 ? 'holds' : 'admits', now);
+  const pools = explainPools(state, plan, restrictions.length > 0 ? 'blocks' : 'admits', now);
   return {
     state: 'queued',
     ahead,
@@ -339,7 +340,7 @@ function countExcluded(
 function parentsReason(state: ClusterState, plan: JobPlan, ready: readonly Allocation[]): Reason {
   const isFullOfParents = (allocation: Allocation): boolean =>
     demandsByResource(plan).some(({ of, wanted }) => wanted > of(allocation.free)) &&
-    isHeldByParents(state, allocation);
+    isBlockedByParents(state, allocation);
   return { kind: 'parents', runners: clusterHasLending(state) ? 0 : ready.filter(isFullOfParents).length };
 }
 

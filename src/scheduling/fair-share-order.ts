@@ -12,10 +12,10 @@ import type { NearTurns } from './reservation.ts';
 import { type OpenedLane, type OpenedShare, SharesInRound } from './shares-in-round.ts';
 
 /**
- * Once one limit has held back this many classes, no further classes under that limit are tried. Otherwise they could
+ * Once one limit has blocked this many classes, no further classes under that limit are tried. Otherwise they could
  * use up the round before the classes of other queues and projects are reached.
  */
-const MOST_HELD = 256;
+const MOST_BLOCKED = 256;
 
 /** The queued jobs, the settings of queues and projects, their usage, and the order that follows from these. */
 export type QueueState = Pick<
@@ -44,7 +44,7 @@ export class FairShareOrder {
   readonly #limits: LimitsInRound;
   readonly #shares: SharesInRound;
   /** How many classes the limits of each queue and project kept waiting. */
-  readonly #held = new Map<string, number>();
+  readonly #blocked = new Map<string, number>();
   /** Whether classes were left out that might start. */
   isCutShort = false;
   /** The number of classes that were skipped so far. */
@@ -65,9 +65,9 @@ export class FairShareOrder {
       const head = lane === null ? null : orderOf(lane).next();
       if (lane === null || head === null) return null;
       const { job, jobClass } = head;
-      const holder = this.#limits.inTheWay(job.plan, jobClass.demand);
-      if (holder === null) return { job, jobClass, strategy: queueSettingsOf(this.#shared, job.plan.queue).strategy };
-      const share = this.#countHeld(lane, holder);
+      const limit = this.#limits.inTheWay(job.plan, jobClass.demand);
+      if (limit === null) return { job, jobClass, strategy: queueSettingsOf(this.#shared, job.plan.queue).strategy };
+      const share = this.#countBlocked(lane, limit);
       if (share === null) this.pass();
       else this.#leaveOut(share);
     }
@@ -130,14 +130,14 @@ export class FairShareOrder {
   }
 
   /**
-   * Counts a class that a limit holds back. Returns the share that the limit applies to once it has held back more than
-   * `MOST_HELD` classes, and otherwise null.
+   * Counts a class that a limit blocks. Returns the share that the limit applies to once it has blocked more than
+   * `MOST_BLOCKED` classes, and otherwise null.
    */
-  #countHeld(lane: OpenedLane, { of, name }: LimitOwner): OpenedShare | null {
+  #countBlocked(lane: OpenedLane, { of, name }: LimitOwner): OpenedShare | null {
     const key = `${of} ${name}`;
-    const held = (this.#held.get(key) ?? 0) + 1;
-    this.#held.set(key, held);
-    if (of === 'lane' || held <= MOST_HELD) return null;
+    const blocked = (this.#blocked.get(key) ?? 0) + 1;
+    this.#blocked.set(key, blocked);
+    if (of === 'lane' || blocked <= MOST_BLOCKED) return null;
     for (let share = lane.above; share.above !== null; share = share.above) {
       const isOfQueue = share.above.above === null;
       if (share.before.name === name && (isOfQueue ? of === 'queue' && share.before.isOneQueue : of === 'project')) {

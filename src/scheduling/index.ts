@@ -6,7 +6,7 @@ export { followOn, type FollowOnOptions } from './follow-on.ts';
 export { jobsForHosted } from './jobs-for-hosted.ts';
 export { loadBeyondJobs, type LoadOf } from './measured-load.ts';
 export { PLAIN_OBSTACLES } from './obstacles.ts';
-export { isAllHeldByParents } from './parents.ts';
+export { isAllBlockedByParents } from './parents.ts';
 export { placeOne, scheduleRound } from './place.ts';
 export { buildPoolInput, waitingClassKey } from './pool-demand.ts';
 export { PoolHistory } from './pool-history.ts';

@@ -70,7 +70,7 @@ export class LimitsInRound {
 
   #find(
     { queue, project }: JobOwner,
-    isHeldBy: (
+    isBlockedBy: (
       limits: QueueLimits,
       account: { readonly use: ResourceUse } | undefined,
       of: LimitOwner['of'],
@@ -80,14 +80,14 @@ export class LimitsInRound {
     const settings = queues.get(queue);
     if (settings !== undefined) {
       const account = use.queues.get(queue);
-      if (isHeldBy(settings.limits, account, 'queue')) return { of: 'queue', name: queue };
-      if (isHeldBy(settings.projectLimits, account?.projects.get(project), 'lane'))
+      if (isBlockedBy(settings.limits, account, 'queue')) return { of: 'queue', name: queue };
+      if (isBlockedBy(settings.projectLimits, account?.projects.get(project), 'lane'))
         return { of: 'lane', name: project };
     }
     if (projects.size === 0) return null;
     for (let account = projectUse.accounts.get(project); account !== undefined; account = account.above ?? undefined) {
       const own = projects.get(account.name)?.limits;
-      if (own !== undefined && isHeldBy(own, account, 'project')) return { of: 'project', name: account.name };
+      if (own !== undefined && isBlockedBy(own, account, 'project')) return { of: 'project', name: account.name };
     }
     return null;
   }

@@ -5,7 +5,7 @@ import { clusterHasLending } from '../state/placement/index.ts';
 import { Deadlocks } from './deadlocks.ts';
 
 /** Whether every job that uses resources of this runner has unfinished children, and so may be waiting for them. */
-export function isHeldByParents({ jobs, relations }: ClusterState, allocation: Allocation): boolean {
+export function isBlockedByParents({ jobs, relations }: ClusterState, allocation: Allocation): boolean {
   let parents = 0;
   for (const id of allocation.jobs) {
     const demand = jobs.get(id)?.plan.demand ?? ZERO;
@@ -18,13 +18,13 @@ export function isHeldByParents({ jobs, relations }: ClusterState, allocation: A
 
 /**
  * Whether jobs may be deadlocked because they wait for nested jobs. With the feature `lending`, `Deadlocks` decides.
- * Without it, this holds if jobs are queued, the first job of each lane fits nowhere, and all runners are held by
+ * Without it, this holds if jobs are queued, the first job of each lane fits nowhere, and all runners are blocked by
  * parents.
  */
-export function isAllHeldByParents(state: ClusterState): boolean {
+export function isAllBlockedByParents(state: ClusterState): boolean {
   if (clusterHasLending(state)) return new Deadlocks(state, 'presumed').stuck.size > 0;
   const ready = state.allocationList.filter(({ record }) => takesJobs(record));
-  if (ready.length === 0 || !ready.every((allocation) => isHeldByParents(state, allocation))) return false;
+  if (ready.length === 0 || !ready.every((allocation) => isBlockedByParents(state, allocation))) return false;
   let waiting = 0;
   for (const { name, lanes } of state.queue.queues.values()) {
     if (queueSettingsOf(state, name).state !== 'open') continue;

@@ -12,7 +12,7 @@ export type Load = { jobs: number } & { -readonly [Name in 'cpuMilli' | 'memoryB
 
 /**
  * Returns the demand for each pool, including pools whose workers the cluster does not start. A queued job counts for
- * every pool that could take it, unless a pause or a limit holds it back. The cost depends on the classes of queued
+ * every pool that could take it, unless a pause or a limit blocks it. The cost depends on the classes of queued
  * jobs, not on the number of jobs.
  */
 export function loadOfPools(state: ClusterState): ReadonlyMap<string, Readonly<Record<'queued' | 'running', Load>>> {

@@ -15,8 +15,8 @@ import { shortenIds } from '../../base/object-names.ts';
 import {
   type WaitCause,
   causeOf,
-  type QueueHold,
-  holdsOf,
+  type QueueRestriction,
+  restrictionsOf,
   isBlocked,
   obstaclesOf,
   type QueuedPoolView,
@@ -137,10 +137,10 @@ function describeTurn({ inside, ahead }: { readonly inside?: number; readonly ah
 
 function describeQueued(queued: Queued): readonly string[] {
   const cause = causeOf(queued);
-  const otherHolds = holdsOf(queued).filter((hold) => hold !== cause);
+  const otherRestrictions = restrictionsOf(queued).filter((restriction) => restriction !== cause);
   return [
     `queued: ${describeCause(cause, queued)}`,
-    ...[...otherHolds.map(describeHold), ...describeOtherUnmet(queued)].map((text) => `  also: ${text}`),
+    ...[...otherRestrictions.map(describeRestriction), ...describeOtherUnmet(queued)].map((text) => `  also: ${text}`),
     ...obstaclesOf(queued)
       .toReversed()
       .map((obstacle) => `  ${describeObstacle(obstacle)}`),
@@ -154,7 +154,7 @@ function describeCause(cause: WaitCause, { runners, fitting, pools = [] }: Queue
   switch (cause.kind) {
     case 'paused':
     case 'limit':
-      return describeHold(cause);
+      return describeRestriction(cause);
     case 'turn':
       return `it waits for its turn; ${formatCount(fitting, 'runner has', 'runners have')} room, which may be reserved for other jobs`;
     case 'claim':
@@ -234,13 +234,13 @@ function describeShares({ queue, weight, queueShare, project, projectWeight, pro
   return `queue ${queue} (weight ${weight}) uses ${formatShare(queueShare)} of the cluster, and project ${project} in it uses ${formatShare(projectShare)}${weightNote}`;
 }
 
-function describeHold(hold: QueueHold): string {
-  if (hold.kind === 'paused') return `queue ${hold.queue} is paused`;
-  const { of, name, limit, wanted, used, most } = hold;
+function describeRestriction(restriction: QueueRestriction): string {
+  if (restriction.kind === 'paused') return `queue ${restriction.queue} is paused`;
+  const { of, name, limit, wanted, used, most } = restriction;
   const isRoundedUp =
     limit !== 'running' && wanted <= (limit === 'cpuMilli' ? LIMITS.countedCpuMilli : LIMITS.countedMemoryBytes);
   const demand = `the job ${isRoundedUp ? 'counts as' : 'requests'} ${formatAmount(limit, wanted, 'up')}`;
   const maximum = nameAmount(limit, most, 'down');
   if (wanted > most) return `${of} ${name} is limited to ${maximum}, and ${demand}`;
-  return `${of} ${name} has ${formatAmount(limit, used, 'up')} of at most ${maximum} in use${hold.queues === 'all' ? ' in all queues' : ''}, and ${demand}`;
+  return `${of} ${name} has ${formatAmount(limit, used, 'up')} of at most ${maximum} in use${restriction.queues === 'all' ? ' in all queues' : ''}, and ${demand}`;
 }

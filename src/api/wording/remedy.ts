@@ -4,7 +4,7 @@ import { isolationIn, isTooOld, nameAmount, nameRequirement } from './describe-o
 import { formatCommand } from './format.ts';
 import {
   causeOf,
-  type QueueHold,
+  type QueueRestriction,
   isProviding,
   type RunnerLack,
   type QueuedPoolView,
@@ -63,7 +63,7 @@ function remedyForQueued(queued: Queued): WaitRemedy | null {
 }
 
 function raiseLimit(
-  { of, name, queues, limit, used, wanted }: Extract<QueueHold, { kind: 'limit' }>,
+  { of, name, queues, limit, used, wanted }: Extract<QueueRestriction, { kind: 'limit' }>,
   queue: string,
 ): WaitRemedy {
   const needed = used + wanted;

@@ -4,8 +4,8 @@ import type { ExplanationView } from '../views/views.ts';
 export type Queued = Extract<ExplanationView, { state: 'queued' }>;
 /** What one pool does, or does not do, for a queued job. */
 export type QueuedPoolView = NonNullable<Queued['pools']>[number];
-/** A paused queue or a limit, which holds a job back however many machines there are. */
-export type QueueHold = Extract<Queued['reasons'][number], { kind: 'paused' | 'limit' }>;
+/** A paused queue or a limit, which keeps a job from starting however many machines there are. */
+export type QueueRestriction = Extract<Queued['reasons'][number], { kind: 'paused' | 'limit' }>;
 /**
  * The reason why some runners cannot take a job. The kinds `short` and `drainingOrPaused` are for clusters before
  * 0.4.0, which do not report the amounts of busy runners and count paused ones as draining.
@@ -23,7 +23,7 @@ export interface RunnerLack {
 
 /** The decisive reason why a job is queued. Both the first line of an explanation and its advice follow from it. */
 export type WaitCause =
-  | QueueHold
+  | QueueRestriction
   | ({ readonly kind: 'claim' } & NonNullable<Queued['claim']>)
   | { readonly kind: 'turn' | 'parents' }
   | { readonly kind: 'newMachine'; readonly pool: QueuedPoolView }
@@ -53,9 +53,9 @@ const LACKS: Readonly<Record<WaitObstacle['kind'], RunnerLack['kind'] | 'closed'
  */
 export function causeOf(queued: Queued): WaitCause {
   const { claim, fitting, reasons, pools = [] } = queued;
-  const holds = holdsOf(queued);
-  const hold = holds.find(isLasting) ?? (isBlocked(queued) ? undefined : holds[0]);
-  if (hold !== undefined) return hold;
+  const restrictions = restrictionsOf(queued);
+  const restriction = restrictions.find(isLasting) ?? (isBlocked(queued) ? undefined : restrictions[0]);
+  if (restriction !== undefined) return restriction;
   if (fitting > 0) return { kind: 'turn' };
   const lack = lackOf(queued);
   if (claim !== null && lack.kind === 'busy') return { kind: 'claim', ...claim };
@@ -73,7 +73,7 @@ export function causeOf(queued: Queued): WaitCause {
 export function isBlocked(explanation: ExplanationView): boolean {
   if ('deadlock' in explanation) return true;
   if (explanation.state !== 'queued') return false;
-  if (holdsOf(explanation).some(isLasting)) return true;
+  if (restrictionsOf(explanation).some(isLasting)) return true;
   const { fitting, pools = [] } = explanation;
   const isBusy = ({ outlook, problem }: QueuedPoolView): boolean =>
     problem === undefined && (outlook === 'full' || outlook === 'held');
@@ -82,13 +82,13 @@ export function isBlocked(explanation: ExplanationView): boolean {
   );
 }
 
-/** Returns the pauses and limits that hold a job back. */
-export function holdsOf({ reasons }: Queued): readonly QueueHold[] {
+/** Returns the pauses and limits that keep a job from starting. */
+export function restrictionsOf({ reasons }: Queued): readonly QueueRestriction[] {
   return reasons.filter((reason) => reason.kind === 'paused' || reason.kind === 'limit');
 }
 
-function isLasting(hold: QueueHold): boolean {
-  return hold.kind === 'paused' || hold.wanted > hold.most;
+function isLasting(restriction: QueueRestriction): boolean {
+  return restriction.kind === 'paused' || restriction.wanted > restriction.most;
 }
 
 /** Returns whether a pool starts machines for the job, or would start them if they were needed. */

@@ -110,22 +110,22 @@ export function withoutLent(lenders: () => readonly LiveJob[]): UseCounter {
   };
 }
 
-export interface HeldByLimit extends LimitInTheWay {
+export interface BlockingLimit extends LimitInTheWay {
   /** The owner of the limit, for example "the queue ci". */
   readonly whose: string;
   readonly covers: (plan: JobPlan) => boolean;
 }
 
 /** Returns the first limit of a queue or project that one more job would exceed, or null if there is none. */
-export function findLimit(state: ClusterState, plan: JobPlan, counted: UseCounter): HeldByLimit | null {
+export function findLimit(state: ClusterState, plan: JobPlan, counted: UseCounter): BlockingLimit | null {
   const { queue, project, demand } = plan;
   const settings = queueSettingsOf(state, queue);
   function inQueue(
     whose: string,
     use: ResourceUse,
     limits: QueueLimits,
-    covers: HeldByLimit['covers'],
-  ): HeldByLimit | null {
+    covers: BlockingLimit['covers'],
+  ): BlockingLimit | null {
     if (limits.running === null && limits.cpuMilli === null && limits.memoryBytes === null) return null;
     const found = limitInTheWay(counted(use, covers), limits, demand, countingOf(state));
     return found && { ...found, whose, covers };

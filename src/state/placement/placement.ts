@@ -15,7 +15,7 @@ import { projectLimitInTheWay, countingOf } from './project-limits.ts';
 import { type Allocation, type ClusterState, isLive, queueSettingsOf } from '../tables/state.ts';
 
 /**
- * Up to these numbers of lanes, and of classes in each lane, a submission checks whether limits of projects hold back
+ * Up to these numbers of lanes, and of classes in each lane, a submission checks whether limits of projects block
  * all queued jobs. With more, it assumes that they do not. Checking only a part would not be deterministic, because
  * replicas know the queues in different orders.
  */
@@ -102,20 +102,20 @@ export function checkQueue(state: ClusterState, plan: JobPlan): Refusal | null {
 
 /**
  * Returns whether a new job with this plan may skip the queue. It may if every queued job has a lower priority, or is
- * held back by a pause or a limit.
+ * blocked by a pause or a limit.
  */
 export function nothingWaitsAhead(state: ClusterState, plan: JobPlan): boolean {
   if (state.queue.highestPriority < plan.priority) return true;
   for (const { name, priorities, lanes } of state.queue.queues.values()) {
     if (priorities.highest < plan.priority) continue;
     const { state: mode, limits } = queueSettingsOf(state, name);
-    if (mode === 'open' && !isFull(state.use.useOf(name), limits) && !isHeldByProjects(state, lanes)) return false;
+    if (mode === 'open' && !isFull(state.use.useOf(name), limits) && !isBlockedByProjects(state, lanes)) return false;
   }
   return true;
 }
 
 /** Returns whether limits of projects keep all these jobs from starting, as far as a quick check can determine. */
-function isHeldByProjects(state: ClusterState, lanes: QueueOfLanes['lanes']): boolean {
+function isBlockedByProjects(state: ClusterState, lanes: QueueOfLanes['lanes']): boolean {
   if (state.projects.size === 0 || state.queue.laneCount > FEW_LANES) return false;
   return lanes
     .values()

@@ -5,7 +5,7 @@ import { DeadlockWatch, PATIENCE_MS } from '../../../src/scheduling/deadlock-wat
 import { checkPoolFile, toPoolSettings } from '../../../src/pools/settings.ts';
 import { explainJobState } from '../../../src/scheduling/explain.ts';
 import { jobsForHosted } from '../../../src/scheduling/jobs-for-hosted.ts';
-import { isAllHeldByParents } from '../../../src/scheduling/parents.ts';
+import { isAllBlockedByParents } from '../../../src/scheduling/parents.ts';
 import { scheduleRound } from '../../../src/scheduling/place.ts';
 import type { Command } from '../../../src/state/proposal.ts';
 import { isLive } from '../../../src/state/tables/state.ts';
@@ -208,7 +208,7 @@ describe('what cannot be lent', () => {
     play(replica, nested(2, 1, large));
     const why = `it needs memory, but the jobs in the way wait for nested jobs that cannot start: ${jobId(1)}`;
     expect(explainJobState(replica.state, jobId(2))).toMatchObject({ deadlock: why });
-    expect(isAllHeldByParents(replica.state)).toBe(true);
+    expect(isAllBlockedByParents(replica.state)).toBe(true);
     expect(watch.review(replica.state, 0)).toEqual([]);
     expect(watch.review(replica.state, PATIENCE_MS - 1)).toEqual([]);
     replica.system(...watch.review(replica.state, PATIENCE_MS));

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { explainJobState } from '../../../src/scheduling/explain.ts';
-import { isAllHeldByParents } from '../../../src/scheduling/parents.ts';
+import { isAllBlockedByParents } from '../../../src/scheduling/parents.ts';
 import { amounts, assign, ended, I1, I2, jobId, R1, R2, register, setQueue, submit, TestReplica } from '../builders.ts';
 
 const child = (n: number, parent: number, cpu = 1) =>
@@ -16,7 +16,7 @@ function withParents(cpu = 1): TestReplica {
   return replica;
 }
 
-describe('runners that are held by parents', () => {
+describe('runners that are blocked by parents', () => {
   it('are reported for a job that does not fit, and for the cluster', () => {
     const replica = withParents();
     replica.local(child(3, 1));
@@ -27,31 +27,31 @@ describe('runners that are held by parents', () => {
         { kind: 'parents', runners: 1 },
       ],
     });
-    expect(isAllHeldByParents(replica.state)).toBe(false);
+    expect(isAllBlockedByParents(replica.state)).toBe(false);
     replica.local(child(4, 2));
     expect(explainJobState(replica.state, jobId(3))).toMatchObject({ reasons: [{}, { kind: 'parents', runners: 2 }] });
-    expect(isAllHeldByParents(replica.state)).toBe(true);
+    expect(isAllBlockedByParents(replica.state)).toBe(true);
   });
 
   it('are not reported while one of their jobs has no children, or a first job fits', () => {
     const replica = withParents(0.5);
     replica.local(child(3, 1), child(4, 2));
-    expect(isAllHeldByParents(replica.state)).toBe(true);
+    expect(isAllBlockedByParents(replica.state)).toBe(true);
     replica.local(child(5, 1, 0.5));
-    expect(isAllHeldByParents(replica.state)).toBe(true);
+    expect(isAllBlockedByParents(replica.state)).toBe(true);
     replica.system(assign(5, 1, R1, I1));
-    expect(isAllHeldByParents(replica.state)).toBe(false);
+    expect(isAllBlockedByParents(replica.state)).toBe(false);
     replica.system(ended(5, 1));
     replica.local(submit(6, { spec: { queue: 'other', resources: { cpu: 0.5 } } }));
-    expect(isAllHeldByParents(replica.state)).toBe(false);
+    expect(isAllBlockedByParents(replica.state)).toBe(false);
     replica.local(setQueue('other', { state: 'paused' }));
-    expect(isAllHeldByParents(replica.state)).toBe(true);
+    expect(isAllBlockedByParents(replica.state)).toBe(true);
   });
 
   it('do not include runners whose parents use no resources', () => {
     const replica = withParents(0);
     replica.local(child(3, 1, 2), child(4, 2, 2));
-    expect(isAllHeldByParents(replica.state)).toBe(false);
+    expect(isAllBlockedByParents(replica.state)).toBe(false);
     expect(explainJobState(replica.state, jobId(3))).toMatchObject({ reasons: [{ kind: 'resource' }] });
   });
 });

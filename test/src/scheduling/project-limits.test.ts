@@ -49,7 +49,7 @@ describe('the limits of a project', () => {
     expect(replica.system(assign(2, 1))).toEqual([conflict]);
     expect(placeOne(replica.state, planOf({ command: ['x'], project: 'team-b', ...spec }), random)).toBe(null);
     replica.system(assign(9, 1));
-    // Jobs that their own limit holds back do not keep those of others from starting at once.
+    // Jobs that their own limit blocks do not keep those of others from starting at once.
     expect(placeOne(replica.state, planOf({ command: ['x'], project: 'team-b', ...spec }), random)).toEqual(AT_R1);
     replica.local(inTeam(10, 'e', spec), submit(11, { spec, placement: AT_R1 }));
     expect(replica.job(11).state).toBe('assigned');

@@ -18,7 +18,7 @@ type Decision = 'serve' | 'pass';
  * The fair-share order as it is documented, without any structure that is kept: for each decision it compares all
  * queued jobs.
  * @param actual the turns to check. They decide only where the documentation leaves the order open: a job that a limit
- * holds may cost its owner a tie between equal shares.
+ * blocks may cost its owner a tie between equal shares.
  * @returns the jobs whose turn came, until nothing is left
  */
 export function simpleOrder(
@@ -28,7 +28,7 @@ export function simpleOrder(
   actual: readonly QueuedJob[],
 ): QueuedJob[] {
   const turns: QueuedJob[] = [];
-  const held: QueuedJob[] = [];
+  const blocked: QueuedJob[] = [];
   const running = [...state.jobs.values()].filter(isLive).map(({ plan }) => plan);
   // Equal jobs may have the same plan.
   for (const plan of ending) running.splice(running.indexOf(plan), 1);
@@ -86,7 +86,7 @@ export function simpleOrder(
     const taken = next.find((job) => job === actual[turns.length]);
     if (best === undefined || taken === undefined || taken === best) return best;
     const isTie = compare(rank(best).slice(0, -1), rank(taken).slice(0, -1)) === 0;
-    return isTie && held.some((job) => key(job) === key(best)) ? taken : best;
+    return isTie && blocked.some((job) => key(job) === key(best)) ? taken : best;
   };
 
   const mayStart = ({ plan: { queue, project, demand } }: QueuedJob): boolean => {
@@ -107,7 +107,7 @@ export function simpleOrder(
 
   let left = [...state.queue.all()];
   for (;;) {
-    held.push(...left.filter((job) => !mayStart(job)));
+    blocked.push(...left.filter((job) => !mayStart(job)));
     left = left.filter(mayStart);
     const next = choose(left, 0);
     if (next === undefined) return turns;

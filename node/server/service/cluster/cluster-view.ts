@@ -5,7 +5,7 @@ import { valuesByKey } from '../../../../src/base/by-key.ts';
 import type { NodeId } from '../../../../src/base/ids.ts';
 import type { Timestamp } from '../../../../src/base/time.ts';
 import { formatDuration } from '../../../../src/base/units.ts';
-import { isAllHeldByParents } from '../../../../src/scheduling/index.ts';
+import { isAllBlockedByParents } from '../../../../src/scheduling/index.ts';
 import { upgradePolicyOf, voterPolicyOf } from '../../../../src/state/cluster/policies.ts';
 import { clusterHas, LATEST_LEVEL, levelOf, levelOfVersion } from '../../../../src/state/tables/cluster-level.ts';
 import type { ClusterState } from '../../../../src/state/index.ts';
@@ -154,7 +154,7 @@ export function memberPicture({
     isAlive: (node) => living.has(node),
     desiredRoleOf: (node) => desiredRoleOf(state, node),
     stateDifference: report?.stateDifference ?? null,
-    isHeldByParents: () => isAllHeldByParents(state),
+    isBlockedByParents: () => isAllBlockedByParents(state),
     pausedRunners: () =>
       valuesByKey(state.runners).flatMap(({ id, state: mode, paused }) =>
         paused === undefined || mode === 'lost' ? [] : [{ id, reason: paused.reason }],

@@ -27,7 +27,7 @@ export interface MemberPicture {
   /** The difference between the members' states, as the leader reports it. */
   readonly stateDifference: StateDifference | null;
   /** Whether jobs that may be waiting for their children occupy all resources, so that no queued job fits. */
-  isHeldByParents(): boolean;
+  isBlockedByParents(): boolean;
   /** Returns the runners that get no jobs because their machines could not start one, with the reason. */
   pausedRunners(): readonly { readonly id: NodeId; readonly reason: string }[];
 }
@@ -137,8 +137,8 @@ function runnerWarnings({ pausedRunners }: MemberPicture): WarningView[] {
   return [...named, { code: 'runnerPaused', detail, member: null }];
 }
 
-function roomWarnings({ isHeldByParents }: MemberPicture): WarningView[] {
-  if (!isHeldByParents()) return [];
+function roomWarnings({ isBlockedByParents }: MemberPicture): WarningView[] {
+  if (!isBlockedByParents()) return [];
   const detail =
     'jobs hold resources that their children need: if these jobs wait for their children, they are deadlocked; run quorate explain for a child, and cancel some or let them request less';
   return [{ code: 'heldByParents', detail, member: null }];

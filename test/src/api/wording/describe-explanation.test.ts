@@ -19,11 +19,11 @@ const situations = fc.record({
   runners: fc.array(machines, { maxLength: 4 }),
   cpu: fc.constantFrom(2, 2, 3, 5),
   gpu: fc.constantFrom(0, 0, 2),
-  hold: fc.constantFrom('none', 'none', 'none', 'none', 'paused', 'limit'),
+  restriction: fc.constantFrom('none', 'none', 'none', 'none', 'paused', 'limit'),
 });
 type Situation = typeof situations extends fc.Arbitrary<infer Value> ? Value : never;
 
-function explainIn({ runners, cpu, gpu, hold }: Situation): Queued {
+function explainIn({ runners, cpu, gpu, restriction }: Situation): Queued {
   const replica = TestReplica.founded();
   for (const [at, one] of runners.entries()) {
     const runner = `runner-${at}` as NodeId;
@@ -34,15 +34,15 @@ function explainIn({ runners, cpu, gpu, hold }: Situation): Queued {
     if (one.state === 'draining') replica.local({ kind: 'drainRunner', runner, mode: 'drain' });
   }
   replica.local(submit(9, { spec: { queue: 'q', resources: { cpu, gpu }, constraints: ['zone == a'] } }));
-  if (hold !== 'none')
-    replica.local(setQueue('q', hold === 'paused' ? { state: hold } : { limits: { cpuMilli: 1000 } }));
+  if (restriction !== 'none')
+    replica.local(setQueue('q', restriction === 'paused' ? { state: restriction } : { limits: { cpuMilli: 1000 } }));
   return toExplanationView(replica.state, replica.job(9)) as Queued;
 }
 
 /** The first line and the advice, derived from the situation alone. */
-function answerTo({ runners, cpu, gpu, hold }: Situation): readonly [answer: string | RegExp, advice: string] {
-  if (hold === 'paused') return ['queue q is paused', 'resume'];
-  if (hold === 'limit') return [`queue q is limited to 1 CPU, and the job requests ${cpu}`, 'raise'];
+function answerTo({ runners, cpu, gpu, restriction }: Situation): readonly [answer: string | RegExp, advice: string] {
+  if (restriction === 'paused') return ['queue q is paused', 'resume'];
+  if (restriction === 'limit') return [`queue q is limited to 1 CPU, and the job requests ${cpu}`, 'raise'];
   if (runners.length === 0) return ['the cluster has no runners', 'suits the job'];
   if (runners.every(({ zone }) => zone !== 'a')) return ['no runner matches "zone == a"', 'remove this constraint'];
   const largest = Math.max(...runners.map((one) => one.cpu));
@@ -75,7 +75,7 @@ it('answers in the first line, and its figures and advice agree with that', () =
     const mayStart = advice === 'wait' || advice === 'nothing';
     expect(isBlocked(explanation)).toBe(!mayStart);
     const counted = details.reduce((sum, line) => sum + Number(/^ {2}(\d+) runner/.exec(line)?.[1] ?? 0), 0);
-    if (situation.hold === 'none') expect(counted + explanation.fitting).toBe(situation.runners.length);
+    if (situation.restriction === 'none') expect(counted + explanation.fitting).toBe(situation.runners.length);
 
     const { obstacles: _, ...ofOldCluster } = explanation;
     if (mayStart) expect(isBlocked(ofOldCluster)).toBe(false);

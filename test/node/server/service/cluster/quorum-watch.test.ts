@@ -20,7 +20,7 @@ function setUp() {
       isAlive: (node) => alive.includes(node),
       desiredRoleOf: () => null,
       stateDifference: null,
-      isHeldByParents: () => false,
+      isBlockedByParents: () => false,
       pausedRunners: () => [],
     }),
     () => role,
