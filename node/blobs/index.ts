@@ -11,7 +11,7 @@ export {
 } from './api/blob-store.ts';
 export type {
   BucketAccess,
-  BucketHold,
+  DeletionPause,
   BucketLog,
   BucketSettings,
   BucketStatus,

@@ -54,7 +54,7 @@ export interface BucketLog {
    */
   beginRelease(round: Timestamp): Promise<readonly DeletedOutputs[]>;
   /** Changes `JournalView.isHeld`, if the level of the cluster has it. */
-  setHold(isHeld: boolean): Promise<void>;
+  setDeletionPause(isPaused: boolean): Promise<void>;
   /** Advances `JournalView.completeSince` to the present, if the level of the cluster has it. */
   acceptGaps(): Promise<void>;
   /** Clears `JournalView.releasedIn`, if it is still this round. */
@@ -105,10 +105,10 @@ export interface OwnerPage {
  * Why nothing is deleted from the bucket until an operator has verified it.
  * - `secondWriter`: the bucket has a journal that this cluster did not write.
  * - `rebuilt`: the catalog was rebuilt from the objects, so it may lack blobs and retentions. A move from a bucket
- *   whose holds could not be read counts as that too.
+ *   whose deletion pauses could not be read counts as that too.
  */
-export const BUCKET_HOLDS = ['secondWriter', 'rebuilt'] as const;
-export type BucketHold = (typeof BUCKET_HOLDS)[number];
+export const DELETION_PAUSES = ['secondWriter', 'rebuilt'] as const;
+export type DeletionPause = (typeof DELETION_PAUSES)[number];
 
 export interface VerifyOptions {
   /** Whether to read every byte, instead of comparing only the sizes of the objects. */
@@ -173,7 +173,7 @@ export interface BucketStatus {
   /** The current failure, or null while the bucket works. */
   readonly failure: BucketFailure | null;
   /** Why nothing is deleted, as far as this member has looked. The leader looks regularly. */
-  readonly holds: readonly BucketHold[];
+  readonly deletionPauses: readonly DeletionPause[];
   /** The number of requests of each kind. A multipart upload and a listing of several pages each count once. */
   readonly requests: BucketRequests;
   readonly bytesWritten: number;

@@ -4,7 +4,7 @@ import type { StorageTarget } from '../../platform/object-storage/target.ts';
 import { BLOB_LIMITS } from '../bytes/limits.ts';
 import { objectsWithoutMember } from './bucket-objects.ts';
 import { hasContent } from './inspect-prefix.ts';
-import { fenceName, holdName, markName, parseMarks } from './journal-marks.ts';
+import { fenceName, pauseMarkName, markName, parseMarks } from './journal-marks.ts';
 import { claimPrefix, readOwner } from './prefix-owner.ts';
 import { rebuildCatalog } from './rebuild-catalog.ts';
 import { writeChanges, writeParts } from './write-objects.ts';
@@ -36,8 +36,8 @@ export async function adoptBucket(
   const objects = objectsWithoutMember(target, owner, BLOB_LIMITS);
   // A key that cannot list must fail before the earlier owner is fenced.
   await objects.listMarks();
-  // The earlier owner checks both before each deletion. The hold also binds the new cluster, until it is verified.
-  await objects.putMark(holdName('rebuilt'));
+  // The earlier owner checks both before each deletion. The pause also binds the new cluster, until it is verified.
+  await objects.putMark(pauseMarkName('rebuilt'));
   await objects.putMark(fenceName(found.clusterId));
   await claimPrefix(target, owner);
   const round = Math.max(earlier.round, Date.now());

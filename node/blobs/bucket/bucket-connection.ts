@@ -61,7 +61,7 @@ export class BucketConnection {
       endMove: (movedIn) => call(() => log.endMove(movedIn)),
       beginRelease: (round) => call(() => log.beginRelease(round)),
       acceptGaps: () => call(() => log.acceptGaps()),
-      setHold: (isHeld) => call(() => log.setHold(isHeld)),
+      setDeletionPause: (isPaused) => call(() => log.setDeletionPause(isPaused)),
       endRelease: (round) => call(() => log.endRelease(round)),
       owners: (kind, after) => call(() => log.owners(kind, after)),
       beginRound: () => call(() => log.beginRound()),

@@ -158,7 +158,7 @@ export class Bucket {
       damagedBlobs,
       uploadedUntil,
       failure,
-      holds: marks.holds,
+      deletionPauses: marks.pauses,
       ...traffic,
     };
   }

@@ -114,8 +114,8 @@ export class BucketCollector {
   async #watchIfDue(): Promise<void> {
     const { log, objects, marks, clock } = this.#dependencies;
     const began = clock();
-    // The end of a hold should show soon, although another member may have ended it.
-    if (marks.holds.length === 0 && began - this.#began.watch < this.#limits.bucketOwnerCheckMs) return;
+    // The end of a deletion pause should show soon, although another member may have ended it.
+    if (marks.pauses.length === 0 && began - this.#began.watch < this.#limits.bucketOwnerCheckMs) return;
     await objects.expectOwner();
     await marks.compare();
     if (!(await compareJournal(objects, await log.read(0))).isWhole) this.suspectLoss();
@@ -148,15 +148,15 @@ export class BucketCollector {
   async #collect(): Promise<void> {
     const { log, objects, journal, marks, jobs, retention, repair, housekeeping, clock } = this.#dependencies;
     await objects.expectOwner();
-    const isHeld = (await marks.compare()).length > 0;
+    const isPaused = (await marks.compare()).length > 0;
     await log.beginRound();
     this.#began.round = clock();
     this.#isCollecting = true;
     await housekeeping.shortenJournal();
     await jobs.renewExtended();
-    if (!isHeld) await retention.collect(await journal.catchUp());
+    if (!isPaused) await retention.collect(await journal.catchUp());
     const inventory = await takeInventory(this.#dependencies);
-    const mayDelete = !isHeld && (await this.#isOnlyWriter(inventory));
+    const mayDelete = !isPaused && (await this.#isOnlyWriter(inventory));
     // The reads and the repair come first, because an unused object may have the last intact copy of a blob.
     const reads = await repair.readWhereSpare(inventory, mayDelete ? housekeeping.contentToDelete(inventory) : []);
     const { unexamined } = await this.#repair(inventory);
@@ -179,7 +179,7 @@ export class BucketCollector {
       logger.warn({ err }, 'nothing is deleted from the bucket in this round, because it may have a second writer');
       return false;
     }
-    await marks.holdForSecondWriter();
+    await marks.pauseForSecondWriter();
     return false;
   }
 

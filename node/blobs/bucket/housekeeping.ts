@@ -67,10 +67,10 @@ export class Housekeeping {
   }
 
   /**
-   * Deletes the objects that nothing refers to, unless the bucket is held.
+   * Deletes the objects that nothing refers to, unless deletions are paused.
    *
    * This is safe for a former leader too. The state refuses new references to objects of old rounds, so an old object
-   * that the journal does not refer to at one moment is never referred to again. Only a verification that ends a hold
+   * that the journal does not refer to at one moment is never referred to again. Only a verification that ends a pause
    * adds such references, and it begins a new round first.
    */
   async deleteUnused(inventory: BucketInventory): Promise<void> {

@@ -1,9 +1,9 @@
 // What the main thread asks of a prefix before it makes the cluster use it, or leave it.
 import type { Timestamp } from '../../../src/base/time.ts';
 import type { StorageTarget } from '../../platform/object-storage/target.ts';
-import { BUCKET_HOLDS } from '../api/bucket.ts';
+import { DELETION_PAUSES } from '../api/bucket.ts';
 import { objectKey, randomDigits, roundOf } from './bucket-objects.ts';
-import { fenceName, holdName, type Mark, parseMarks } from './journal-marks.ts';
+import { fenceName, pauseMarkName, type Mark, parseMarks } from './journal-marks.ts';
 import { type PrefixOwner, readOwner } from './prefix-owner.ts';
 
 export async function hasJournalObject(target: StorageTarget, origin: string, id: string): Promise<boolean> {
@@ -48,9 +48,9 @@ export async function lacksContentOf(copy: StorageTarget, original: StorageTarge
   return false;
 }
 
-export async function hasHold(target: StorageTarget, origin: string): Promise<boolean> {
+export async function hasDeletionPause(target: StorageTarget, origin: string): Promise<boolean> {
   const found = await Promise.all(
-    BUCKET_HOLDS.map((hold) => exists(target, objectKey(origin, 'marks', holdName(hold)))),
+    DELETION_PAUSES.map((pause) => exists(target, objectKey(origin, 'marks', pauseMarkName(pause)))),
   );
   return found.includes(true);
 }
@@ -63,8 +63,8 @@ export async function isFenced(target: StorageTarget, { origin, clusterId }: Pre
 }
 
 /** Keeps the cluster from deleting in a prefix until it is verified. */
-export async function holdUntilVerified(target: StorageTarget, origin: string): Promise<void> {
-  await target.put(objectKey(origin, 'marks', holdName('rebuilt')), new Uint8Array());
+export async function pauseDeletionsUntilVerified(target: StorageTarget, origin: string): Promise<void> {
+  await target.put(objectKey(origin, 'marks', pauseMarkName('rebuilt')), new Uint8Array());
 }
 
 /**

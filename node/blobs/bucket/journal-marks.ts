@@ -1,10 +1,10 @@
 import { forEachAtOnce } from '../../../src/async/for-each-at-once.ts';
 import type { JournalView } from '../../../src/space/bucket.ts';
-import { BUCKET_HOLDS, type BucketHold, type BucketLog } from '../api/bucket.ts';
+import { DELETION_PAUSES, type DeletionPause, type BucketLog } from '../api/bucket.ts';
 import type { BucketObjects } from './bucket-objects.ts';
 
 export interface JournalMarksDependencies {
-  readonly log: Pick<BucketLog, 'read' | 'setHold'>;
+  readonly log: Pick<BucketLog, 'read' | 'setDeletionPause'>;
   readonly objects: Pick<BucketObjects, 'listMarks' | 'putMark' | 'deleteMark'>;
 }
 
@@ -30,63 +30,64 @@ const REQUESTS_AT_ONCE = 8;
 
 /**
  * Keeps a trace of the committed journal in the bucket. A copy of the members' disks has the same cluster id as the
- * original, so only these marks show that two clusters are writing. Whichever notices it first leaves a hold in the
+ * original, so only these marks show that two clusters are writing. Whichever notices it first leaves a pause in the
  * bucket, which stops the deletions of both.
  */
 export class JournalMarks {
   readonly #dependencies: JournalMarksDependencies;
-  #holds: readonly BucketHold[] = [];
+  #pauses: readonly DeletionPause[] = [];
 
   constructor(dependencies: JournalMarksDependencies) {
     this.#dependencies = dependencies;
   }
 
-  /** The holds as of the latest call. */
-  get holds(): readonly BucketHold[] {
-    return this.#holds;
+  /** The deletion pauses as of the latest call. */
+  get pauses(): readonly DeletionPause[] {
+    return this.#pauses;
   }
 
   /**
-   * Compares the marks with the journal, and returns the holds. This must precede each deletion and each checkpoint,
+   * Compares the marks with the journal, and returns the pauses. This must precede each deletion and each checkpoint,
    * because the marks of the positions that a checkpoint has replaced can no longer be compared.
    */
-  async compare(): Promise<readonly BucketHold[]> {
+  async compare(): Promise<readonly DeletionPause[]> {
     const { objects, log } = this.#dependencies;
     const { names, foreign, ownGone, view } = await this.#read();
-    const holds = new Set(BUCKET_HOLDS.filter((hold) => names.includes(holdName(hold))));
-    if (view.isHeld) holds.add('rebuilt');
-    // A verification may have ended the hold since the marks were listed.
-    else if (holds.has('rebuilt') && (await objects.listMarks()).includes(holdName('rebuilt'))) await log.setHold(true);
-    const isNews = foreign.length + ownGone.length > 0 && !holds.has('secondWriter');
-    this.#holds = [...(isNews ? holds.add('secondWriter') : holds)];
-    if (isNews) await objects.putMark(holdName('secondWriter'));
+    const pauses = new Set(DELETION_PAUSES.filter((pause) => names.includes(pauseMarkName(pause))));
+    if (view.isHeld) pauses.add('rebuilt');
+    // A verification may have ended the pause since the marks were listed.
+    else if (pauses.has('rebuilt') && (await objects.listMarks()).includes(pauseMarkName('rebuilt')))
+      await log.setDeletionPause(true);
+    const isNews = foreign.length + ownGone.length > 0 && !pauses.has('secondWriter');
+    this.#pauses = [...(isNews ? pauses.add('secondWriter') : pauses)];
+    if (isNews) await objects.putMark(pauseMarkName('secondWriter'));
     // The member that committed the last segment may have died before its mark, or may run an earlier version.
     const last = lastMarkOf(view);
     if (last !== null && !names.includes(markName(last))) await objects.putMark(markName(last));
-    return this.#holds;
+    return this.#pauses;
   }
 
   /** Stops the deletions because of a second writer that leaves no marks. */
-  async holdForSecondWriter(): Promise<void> {
-    await this.#dependencies.objects.putMark(holdName('secondWriter'));
+  async pauseForSecondWriter(): Promise<void> {
+    await this.#dependencies.objects.putMark(pauseMarkName('secondWriter'));
     await this.compare();
   }
 
   /**
-   * Ends a hold. That of a second writer returns by itself if the writer is still at work, or starts again: it then
+   * Ends a pause. That of a second writer returns by itself if the writer is still at work, or starts again: it then
    * finds one of its own segments declared gone.
    */
-  async release(hold: BucketHold): Promise<void> {
+  async release(pause: DeletionPause): Promise<void> {
     const { objects, log } = this.#dependencies;
-    if (hold === 'secondWriter') {
+    if (pause === 'secondWriter') {
       const { foreign, ownGone } = await this.#read();
       const last = foreign.toSorted((one, other) => one.position - other.position).at(-1);
       if (last !== undefined) await objects.putMark(GONE + markName(last));
       await this.#deleteAll(foreign);
       for (const mark of ownGone) await objects.deleteMark(GONE + markName(mark));
     }
-    await objects.deleteMark(holdName(hold));
-    if (hold === 'rebuilt') await log.setHold(false);
+    await objects.deleteMark(pauseMarkName(pause));
+    if (pause === 'rebuilt') await log.setDeletionPause(false);
     await this.compare();
   }
 
@@ -121,8 +122,8 @@ export function markName({ position, segment }: Mark): string {
   return `${position}-${segment}`;
 }
 
-export function holdName(hold: BucketHold): string {
-  return `hold-${hold}`;
+export function pauseMarkName(pause: DeletionPause): string {
+  return `hold-${pause}`;
 }
 
 /** Returns the name of the mark that keeps a cluster from claiming the prefix again, because another one has adopted it. */

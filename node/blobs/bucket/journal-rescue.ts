@@ -9,7 +9,7 @@ import type { Peers } from '../peers/peers.ts';
 import type { BucketCatalog } from './bucket-catalog.ts';
 import type { BucketObjects } from './bucket-objects.ts';
 import type { CatalogedBlob } from './catalog-format.ts';
-import { holdName, type JournalMarks, lastMarkOf } from './journal-marks.ts';
+import { pauseMarkName, type JournalMarks, lastMarkOf } from './journal-marks.ts';
 import { type Journal, JournalGap } from './journal.ts';
 import { rebuildCatalog } from './rebuild-catalog.ts';
 import { writeChanges, writeParts } from './write-objects.ts';
@@ -102,8 +102,8 @@ export class JournalRescue {
     logger.error('no member has the catalog of the bucket and its journal is lost, so it is rebuilt from the objects');
     const view = await log.read(0);
     const { round } = view;
-    // The hold comes first, so that no leader ever collects by a catalog that may be incomplete.
-    await objects.putMark(holdName('rebuilt'));
+    // The deletion pause comes first, so that no leader ever collects by a catalog that may be incomplete.
+    await objects.putMark(pauseMarkName('rebuilt'));
     const parts = await writeParts(objects, round, rebuildCatalog(objects, now(), this.#knownBlobs()), this.#limits);
     const { object: segment } = await writeChanges(objects, round, []);
     await marks.compare();

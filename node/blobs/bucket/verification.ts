@@ -42,7 +42,7 @@ export interface VerificationDependencies {
 
 const QUESTIONS_AT_ONCE = 16;
 
-/** Compares the catalog with the bucket for an operator, repairs what it can, and ends the holds. */
+/** Compares the catalog with the bucket for an operator, repairs what it can, and ends the deletion pauses. */
 export class Verification {
   readonly #dependencies: VerificationDependencies;
   readonly #limits: Pick<BlobLimits, 'bucketIdleMs'>;
@@ -69,7 +69,7 @@ export class Verification {
     await objects.expectOwner();
     if (acceptsLoss) await move.endWithLoss(signal);
     const { isMoving } = objects;
-    const ending = (await marks.compare()).filter((hold) => hold === 'rebuilt' || takesOver);
+    const ending = (await marks.compare()).filter((pause) => pause === 'rebuilt' || takesOver);
     let recoveredBlobs = ending.length > 0 ? await this.#addUnlisted(signal) : 0;
 
     const before = { damaged: catalog.head.damagedBlobs, marked: repair.damagedSoFar, recovered: recoveredBlobs };
@@ -93,12 +93,12 @@ export class Verification {
     const unlistedObjects = isMoving ? 0 : await this.#countOnlyReadable(inventory);
     signal.throwIfAborted();
     if (acceptsLoss) await log.acceptGaps();
-    // Objects that an operator brings back are not in a rebuilt catalog, so only the hold keeps them from deletion.
+    // Objects that an operator brings back are not in a rebuilt catalog, so only the pause keeps them from deletion.
     const mayAwait = ending.includes('rebuilt') && !acceptsLoss;
     const awaitsContent = mayAwait && affected.affectedCount > 0;
     // An adoption has the space of its backup, which an operator may have raised since.
     const awaitsSpace = mayAwait && catalog.head.bytes > spaceBytes();
-    for (const hold of ending) if (hold !== 'rebuilt' || !(awaitsContent || awaitsSpace)) await marks.release(hold);
+    for (const pause of ending) if (pause !== 'rebuilt' || !(awaitsContent || awaitsSpace)) await marks.release(pause);
     const totals = { objects: inventory.used.size, blobs: catalog.head.entries, recoveredBlobs, unlistedObjects };
     return {
       ...totals,
@@ -107,7 +107,7 @@ export class Verification {
       awaitsContent,
       awaitsSpace,
       isMoving,
-      hasSecondWriter: marks.holds.includes('secondWriter'),
+      hasSecondWriter: marks.pauses.includes('secondWriter'),
     };
   }
 
@@ -124,7 +124,7 @@ export class Verification {
   /** Adds the blobs that the bucket has and the catalog lacks, so that they expire like others. Returns their number. */
   async #addUnlisted(signal: AbortSignal): Promise<number> {
     const { log, objects, journal, now } = this.#dependencies;
-    // This stops a leader that has found these objects unused before the hold began.
+    // This stops a leader that has found these objects unused before the pause began.
     await log.beginRound();
     let added = 0;
     for await (const changes of rebuildCatalog(objects, now())) {

@@ -39,8 +39,9 @@ export function createBucketLog(
       return taken;
     },
     endRelease: (round) => propose({ kind: 'endBucketRelease', round }),
-    async setHold(isHeld) {
-      if (levelHas(levelOf(replica.state), 'bucketReleases')) await propose({ kind: 'setBucketHold', isHeld });
+    async setDeletionPause(isPaused) {
+      if (levelHas(levelOf(replica.state), 'bucketReleases'))
+        await propose({ kind: 'setBucketHold', isHeld: isPaused });
     },
     async acceptGaps() {
       if (levelHas(levelOf(replica.state), 'bucketReleases')) await propose({ kind: 'acceptBucketGaps' });

@@ -1,6 +1,6 @@
 import type { SpaceUsage } from '../../../src/space/kinds.ts';
 import { bucketOf } from '../../../src/state/index.ts';
-import type { BucketControl, BucketHold, BucketStatus } from '../../blobs/index.ts';
+import type { BucketControl, DeletionPause, BucketStatus } from '../../blobs/index.ts';
 import { CostlyResult } from '../../platform/costly-result.ts';
 import { every, type Repeating } from '../../platform/every.ts';
 import type { Duty } from '../member/duty.ts';
@@ -11,7 +11,7 @@ const REVIEW_MS = 5000;
 const DAMAGED =
   'objects in the bucket are missing or damaged, so their blobs count as absent, and others may not expire: run quorate storage verify';
 
-const HOLDS: Readonly<Record<BucketHold, string>> = {
+const PAUSE_REASONS: Readonly<Record<DeletionPause, string>> = {
   secondWriter: 'the bucket has a journal that this cluster did not write, as from a copy of its disks',
   rebuilt: 'the catalog of the bucket may lack content, as after it was rebuilt from the objects',
 };
@@ -55,12 +55,12 @@ export class BucketWatch implements Duty {
    * Updates the warnings. Each change of a warning's text is logged, so the texts contain neither the error, which
    * names an object, nor a count.
    */
-  #warn({ failure, damagedBlobs, holds }: BucketStatus): void {
+  #warn({ failure, damagedBlobs, deletionPauses }: BucketStatus): void {
     const { replica, warnings } = this.#member;
     warnings.set('bucketFailing', failure === null ? null : failingText(failure.since));
     // All members have the same catalog, so only the leader warns, and the status shows the damage once.
     warnings.set('bucketDamaged', damagedBlobs > 0 && replica.isLeader ? DAMAGED : null);
-    warnings.set('bucketHeld', holds.length > 0 && replica.isLeader ? heldText(holds) : null);
+    warnings.set('bucketHeld', deletionPauses.length > 0 && replica.isLeader ? describePauses(deletionPauses) : null);
   }
 }
 
@@ -68,6 +68,6 @@ function failingText(since: number): string {
   return `work on the bucket has failed since ${new Date(since).toISOString()}: see quorate storage show`;
 }
 
-function heldText(holds: readonly BucketHold[]): string {
-  return `${holds.map((hold) => HOLDS[hold]).join('; ')}. Nothing is deleted there until quorate storage verify succeeds`;
+function describePauses(pauses: readonly DeletionPause[]): string {
+  return `${pauses.map((pause) => PAUSE_REASONS[pause]).join('; ')}. Nothing is deleted there until quorate storage verify succeeds`;
 }

@@ -169,8 +169,8 @@ export const endBucketRelease = defineLogCommand({
 });
 
 /**
- * Begins or ends the hold of a rebuilt catalog. Its end counts as a release, because the blobs that the disks are still
- * uploading lack their retention.
+ * Begins or ends the deletion pause of a rebuilt catalog. Its end counts as a release, because the blobs that the
+ * disks are still uploading lack their retention.
  */
 export const setBucketHold = defineLogCommand({
   kind: 'setBucketHold',

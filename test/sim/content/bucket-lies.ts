@@ -98,9 +98,11 @@ export class BucketLies {
   async expectLossesReported(): Promise<void> {
     const { leader, ledger } = this.#cluster;
     if (leader === undefined) throw new Violation('the cluster heals', 'there is no leader');
-    const { holds: held = [], failure = null } = leader.bucketStatus ?? {};
+    const { deletionPauses: pauses = [], failure = null } = leader.bucketStatus ?? {};
     ensure(failure === null, 'the cluster heals', () => `${leader.id} reports that ${failure?.message}`);
-    ensure(!this.hasSecondWriter || held.includes('secondWriter'), 'a second writer is reported', () => held.join());
+    ensure(!this.hasSecondWriter || pauses.includes('secondWriter'), 'a second writer is reported', () =>
+      pauses.join(),
+    );
     const lost = ledger.acknowledged.filter(
       (reference) => ledger.isNeededByJob(reference.name) && !this.exists(reference),
     );

@@ -80,7 +80,7 @@ export const BUCKET_MISTAKES: readonly ExplainedMistake[] = [
     mistake('bucket: objects are compared only by name', INVENTORY, '(size === null || size < end)', 'size === null'),
   ),
   ...breaking("a second writer's objects stay", {
-    name: 'bucket: a hold stops no deletion',
+    name: 'bucket: a pause stops no deletion',
     mutations: [
       { file: 'node/blobs/bucket/collector.ts', find: '(await marks.compare()).length > 0', replace: 'false' },
       { file: HOUSEKEEPING, find: '(await marks.compare()).length > 0', replace: 'false' },

@@ -87,7 +87,7 @@ export class SimBucketService {
   #store({ objects }: MemoryBucket, key: string, bytes: Uint8Array, mishap: Mishap | null): void {
     const { loop, chance } = this.#world;
     this.sent.set(key, bytes);
-    // A hold that the bucket drops protects nothing, and no design could change that.
+    // A deletion pause that the bucket drops protects nothing, and no design could change that.
     if (!LIES.some((lie) => lie === mishap) || key.includes('/hold-')) return void objects.set(key, bytes);
     this.#hooks.onLie(key);
     if (mishap === 'truncated writes') objects.set(key, bytes.slice(0, chance.below(bytes.length)));

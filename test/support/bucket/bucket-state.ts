@@ -30,7 +30,7 @@ export function bucketStatus(some: Partial<BucketStatus> = {}): BucketStatus {
     damagedBlobs: 0,
     uploadedUntil: null,
     failure: null,
-    holds: [],
+    deletionPauses: [],
     ...traffic,
     ...some,
   };

@@ -92,10 +92,10 @@ export class MemoryLog {
         call('acceptGaps', () => {
           this.#view = { ...this.#view, completeSince: this.#now() };
         }),
-      setHold: (isHeld) =>
-        call('setHold', () => {
+      setDeletionPause: (isPaused) =>
+        call('setDeletionPause', () => {
           const { isHeld: _, ...view } = this.#view;
-          this.#view = isHeld ? { ...view, isHeld } : { ...view, releasedIn: view.round };
+          this.#view = isPaused ? { ...view, isHeld: true } : { ...view, releasedIn: view.round };
         }),
       endRelease: () =>
         call('endRelease', () => {

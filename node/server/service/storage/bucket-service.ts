@@ -14,10 +14,10 @@ import { STILL_MOVING } from '../../../../src/state/member.ts';
 import { levelOf, refuseBelowLevel } from '../../../../src/state/tables/cluster-level.ts';
 import {
   hasContent,
-  hasHold,
+  hasDeletionPause,
   hasJournalObject,
   hasJournalSince,
-  holdUntilVerified,
+  pauseDeletionsUntilVerified,
   isFenced,
   lacksContentOf,
   liesWithin,
@@ -165,18 +165,18 @@ export class BucketService {
       const next = `if it is a replica, ${END_REPLICATION}`;
       throw new Rejection('conflict', `${target.name} is the present prefix or lies within it, ${why}: ${next}`);
     }
-    const isHeld = await this.#askPresent(bucket, (present) => hasHold(present, bucket.origin));
+    const isPaused = await this.#askPresent(bucket, (present) => hasDeletionPause(present, bucket.origin));
     if (isWithin === null && !isReturn && (await this.#showsPresentContent(bucket, access))) {
       const why = 'because this endpoint shows the present content, and the present one does not';
       const next = 'set the present address with this endpoint and without --move, or choose a prefix outside of it';
       throw new Rejection('conflict', `${target.name} may lie within the present prefix, ${why}: ${next}`);
     }
     // The way back must stay open, because it is the only way to give the previous bucket a new key.
-    if (isHeld === true && !isReturn)
+    if (isPaused === true && !isReturn)
       throw new Rejection('conflict', 'the present bucket must be verified first: run quorate storage verify');
     // The catalog may not list all objects that are already there, as after the adoption of an outdated prefix.
-    if (isHeld !== false || (!isReturn && (await hasContent(limited(target), bucket.origin))))
-      await holdUntilVerified(limited(target), bucket.origin);
+    if (isPaused !== false || (!isReturn && (await hasContent(limited(target), bucket.origin))))
+      await pauseDeletionsUntilVerified(limited(target), bucket.origin);
     return { change: { kind: 'moveBucket', after: bucket.movedIn ?? 0, isReturn }, warnings: [] };
   }
 
@@ -205,14 +205,14 @@ export class BucketService {
       throw lacking(
         'it is from before the last move; check AWS_ENDPOINT_URL. With --member-credentials, change it on all members, and restart them',
       );
-    const isHeld = await this.#askPresent(bucket, (present) => hasHold(present, bucket.origin));
-    if (canMove && this.#dependencies.credentials.open(bucket.sealed) !== null && isHeld !== true) {
+    const isPaused = await this.#askPresent(bucket, (present) => hasDeletionPause(present, bucket.origin));
+    if (canMove && this.#dependencies.credentials.open(bucket.sealed) !== null && isPaused !== true) {
       // After an earlier move, the target may be a prefix in which a copy of this cluster's disks has gone on writing.
-      const needsHold =
-        isHeld === null || (bucket.movedIn !== undefined && !(await this.#endsWithOwnSegment(bucket, target)));
-      if (needsHold) await holdUntilVerified(limited(target), bucket.origin);
+      const needsPause =
+        isPaused === null || (bucket.movedIn !== undefined && !(await this.#endsWithOwnSegment(bucket, target)));
+      if (needsPause) await pauseDeletionsUntilVerified(limited(target), bucket.origin);
       const change: Change = { kind: 'moveBucket', after: bucket.movedIn ?? 0, isReturn: false };
-      return { change, warnings: [MOVES_TO_ENDPOINT, ...(needsHold ? [AWAITS_VERIFICATION] : [])] };
+      return { change, warnings: [MOVES_TO_ENDPOINT, ...(needsPause ? [AWAITS_VERIFICATION] : [])] };
     }
     if ((await this.#hasEndOfJournal(bucket, target)) === false)
       throw lacking('the cluster has written more since it was copied; copy it again, or use --move at level 6');

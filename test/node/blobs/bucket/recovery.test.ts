@@ -281,7 +281,7 @@ describe('a lost journal', () => {
     lose(cluster, '/index/');
     await cluster.replaceDisk('a');
     await cluster.uploaded();
-    expect(await statusOf(cluster.a)).toMatchObject({ blobs: BLOBS.length, holds: [] });
+    expect(await statusOf(cluster.a)).toMatchObject({ blobs: BLOBS.length, deletionPauses: [] });
   });
 
   it('is rebuilt from the indexes, and nothing expires until a verification has restored the retentions', async () => {
@@ -295,11 +295,11 @@ describe('a lost journal', () => {
     const { round } = cluster.log.view;
     cluster.pass(IDLE_MS);
     await cluster.leadUntil(() => cluster.log.view.round > round);
-    expect(await statusOf(cluster.a)).toMatchObject({ holds: ['rebuilt'] });
+    expect(await statusOf(cluster.a)).toMatchObject({ deletionPauses: ['rebuilt'] });
 
     expect(await cluster.verify()).toMatchObject({ blobs: BLOBS.length + 1, lostBlobs: 0, affectedCount: 0 });
     await cluster.collect();
-    expect(await statusOf(cluster.a)).toMatchObject({ holds: [], blobs: SMALL.length + 1 });
+    expect(await statusOf(cluster.a)).toMatchObject({ deletionPauses: [], blobs: SMALL.length + 1 });
     await expectReadable(cluster.a, SMALL);
   });
 
@@ -316,10 +316,10 @@ describe('a lost journal', () => {
     const affected = [{ kind: 'image', name: 'lost' }];
     expect(await cluster.verify()).toMatchObject({ affected, awaitsContent: true });
     expect(await cluster.verify({ acceptsLoss: true })).toMatchObject({ affected, awaitsContent: false });
-    expect((await statusOf(cluster.a)).holds).toEqual([]);
+    expect((await statusOf(cluster.a)).deletionPauses).toEqual([]);
   });
 
-  it('stays held while a job lacks content, so that its objects can be brought back', async () => {
+  it('keeps deletions paused while a job lacks content, so that its objects can be brought back', async () => {
     const cluster = await BucketCluster.start();
     const folder = folderOf([LARGE]);
     await cluster.store([folder, LARGE]);
@@ -329,13 +329,13 @@ describe('a lost journal', () => {
     cluster.log.owned = [outputs('job', folder, Date.now() + DAY_MS)];
     for (let runs = 0; runs < 2; runs += 1)
       expect(await cluster.verify()).toMatchObject({ affectedCount: 1, awaitsContent: true });
-    // A snapshot of the bucket does not have the mark of the hold.
+    // A snapshot of the bucket does not have the mark of the deletion pause.
     lose(cluster, '/marks/hold-');
     for (const [key, bytes] of saved) if (key.includes('/content/')) cluster.bucket.objects.set(key, bytes);
     expect(await cluster.verify()).toMatchObject({ recoveredBlobs: 2, affectedCount: 0, awaitsContent: false });
   });
 
-  it('stays held if the verification is the first to read a damaged folder', async () => {
+  it('keeps deletions paused if the verification is the first to read a damaged folder', async () => {
     const cluster = await BucketCluster.start();
     const folder = folderOf([LARGE]);
     await cluster.store([folder]);
@@ -352,17 +352,17 @@ describe('a lost journal', () => {
     expect(await cluster.verify()).toMatchObject({ affectedCount: 1, awaitsContent: true });
   });
 
-  it('stays held while it exceeds the space, which may be that of an old backup', async () => {
+  it('keeps deletions paused while it exceeds the space, which may be that of an old backup', async () => {
     const cluster = await BucketCluster.start();
     await cluster.store([LARGE]);
     lose(cluster, '/catalog/');
     await rebuild(cluster);
     await cluster.setBucket({ spaceBytes: 1 });
     expect(await cluster.verify()).toMatchObject({ affectedCount: 0, awaitsSpace: true });
-    expect(await statusOf(cluster.a)).toMatchObject({ holds: ['rebuilt'], blobs: 1 });
+    expect(await statusOf(cluster.a)).toMatchObject({ deletionPauses: ['rebuilt'], blobs: 1 });
     await cluster.setBucket({ spaceBytes: 2 ** 40 });
     expect(await cluster.verify()).toMatchObject({ awaitsSpace: false });
-    expect((await statusOf(cluster.a)).holds).toEqual([]);
+    expect((await statusOf(cluster.a)).deletionPauses).toEqual([]);
   });
 
   it('counts its rebuild as a use, because the indexes have only the first one', async () => {
@@ -876,8 +876,8 @@ describe('an adoption', () => {
     await cluster.start('a');
     await cluster.loseDisks();
     await expectReadable(cluster.a, BLOBS);
-    await cluster.leadUntil(async () => (await statusOf(cluster.a)).holds.includes('rebuilt'));
+    await cluster.leadUntil(async () => (await statusOf(cluster.a)).deletionPauses.includes('rebuilt'));
     expect(await cluster.verify()).toMatchObject({ lostBlobs: 0, hasSecondWriter: false });
-    expect((await statusOf(cluster.a)).holds).toEqual([]);
+    expect((await statusOf(cluster.a)).deletionPauses).toEqual([]);
   });
 });

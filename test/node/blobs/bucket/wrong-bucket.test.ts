@@ -221,12 +221,12 @@ describe('a copy of the cluster', () => {
       cluster.pass(2 * DAY_MS);
       await cluster.leadUntil(() => cluster.log.view.round > round);
     }
-    await cluster.leadUntil(async () => (await statusOf(cluster.a)).holds.includes('secondWriter'));
+    await cluster.leadUntil(async () => (await statusOf(cluster.a)).deletionPauses.includes('secondWriter'));
     expect(await cluster.verify({ takesOver: true })).toMatchObject({ hasSecondWriter: false, recoveredBlobs: 1 });
     expect(cluster.bucket.keys()).toEqual(expect.arrayContaining([...keys]));
     await expectReadable(cluster.a, later);
     await cluster.collect();
-    expect((await statusOf(cluster.a)).holds).toEqual([]);
+    expect((await statusOf(cluster.a)).deletionPauses).toEqual([]);
   });
 
   it('is not suspected because of expired objects of version 0.5', async () => {
@@ -241,7 +241,7 @@ describe('a copy of the cluster', () => {
       for (const [key, bytes] of additions) objects.set(key, bytes);
       await cluster.collect(DAY_MS);
     }
-    expect(await statusOf(cluster.a)).toMatchObject({ holds: [], blobs: 0 });
+    expect(await statusOf(cluster.a)).toMatchObject({ deletionPauses: [], blobs: 0 });
     expect(cluster.objects).toEqual([]);
   });
 
@@ -262,13 +262,13 @@ describe('a copy of the cluster', () => {
       await cluster.leadUntil(() => cluster.log.view.round > round);
     }
     expect(await cluster.verify()).toMatchObject({ hasSecondWriter: true });
-    expect(await statusOf(cluster.a)).toMatchObject({ holds: ['secondWriter'], blobs: 1 });
+    expect(await statusOf(cluster.a)).toMatchObject({ deletionPauses: ['secondWriter'], blobs: 1 });
     expect(cluster.bucket.keys()).toEqual(expect.arrayContaining([...keys, 'one/marks/hold-secondWriter']));
 
     expect(await cluster.verify({ takesOver: true })).toMatchObject({ hasSecondWriter: false, recoveredBlobs: 1 });
     await expectReadable(cluster.a, later);
     await cluster.loseDisks();
     await cluster.collect(BLOB_LIMITS.bucketIdleMs + DAY_MS);
-    expect(await statusOf(cluster.a)).toMatchObject({ holds: [], blobs: 0 });
+    expect(await statusOf(cluster.a)).toMatchObject({ deletionPauses: [], blobs: 0 });
   });
 });

@@ -187,7 +187,7 @@ describe('the outputs of a deleted job', () => {
     expect(recordOf(replica)).not.toHaveProperty('releasedIn');
   });
 
-  it('are kept in the same way after the hold of a rebuilt catalog', () => {
+  it('are kept in the same way after the deletion pause of a rebuilt catalog', () => {
     const replica = replicaWithBucket();
     expect(replica.system({ kind: 'setBucketHold', isHeld: true })).toMatchObject(OK);
     expect(recordOf(replica).isHeld).toBe(true);

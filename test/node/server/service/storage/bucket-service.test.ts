@@ -192,14 +192,14 @@ describe('setting the bucket', () => {
     await expect(set()).rejects.toThrow('names another endpoint');
   });
 
-  it('does not move away from a hold', async () => {
+  it('does not move away from a deletion pause', async () => {
     const { log, buckets, set } = setUp();
     await set();
     buckets.first.objects.set(`${bucketOf(log.state)?.origin}/marks/hold-rebuilt`, new Uint8Array());
     await expect(set({ address: 's3://other', move: true })).rejects.toThrow('storage verify');
   });
 
-  it('takes a hold along if the present bucket does not answer', async () => {
+  it('takes a deletion pause along if the present bucket does not answer', async () => {
     const { buckets, set } = setUp();
     await set();
     buckets.first.isDown = true;
@@ -207,15 +207,18 @@ describe('setting the bucket', () => {
     expect(buckets.other.keys('/marks/hold-rebuilt')).toHaveLength(1);
   });
 
-  it.each([0, 1])('holds a new prefix only if it already has content of the cluster: %d objects', async (objects) => {
-    const { log, buckets, set } = setUp();
-    await set();
-    if (objects > 0) buckets.other.objects.set(`${bucketOf(log.state)?.origin}/content/newer`, Uint8Array.of(1));
-    await set({ address: 's3://other', credentials: { ...KEY, endpoint: OTHER_ENDPOINT }, move: true });
-    expect(buckets.other.keys('/marks/hold-rebuilt')).toHaveLength(objects);
-  });
+  it.each([0, 1])(
+    'pauses deletions in a new prefix only if it already has content of the cluster: %d objects',
+    async (objects) => {
+      const { log, buckets, set } = setUp();
+      await set();
+      if (objects > 0) buckets.other.objects.set(`${bucketOf(log.state)?.origin}/content/newer`, Uint8Array.of(1));
+      await set({ address: 's3://other', credentials: { ...KEY, endpoint: OTHER_ENDPOINT }, move: true });
+      expect(buckets.other.keys('/marks/hold-rebuilt')).toHaveLength(objects);
+    },
+  );
 
-  it('holds a copy at another endpoint if the present bucket does not answer', async () => {
+  it('pauses deletions in a copy at another endpoint if the present bucket does not answer', async () => {
     const { buckets, set } = setUp();
     await set();
     for (const [key, bytes] of buckets.first.objects) buckets.other.objects.set(key, bytes);
@@ -227,19 +230,22 @@ describe('setting the bucket', () => {
   it.each([
     ['its own', 'a', 0],
     ['another', 'b', 1],
-  ])('after an earlier move, holds a copy only if needed: it ends with %s segment', async (_, digit, holds) => {
-    const { log, buckets, set } = setUp();
-    await set();
-    await set({ credentials: { ...KEY, endpoint: OTHER_ENDPOINT }, move: true });
-    const { origin, movedIn = 0 } = bucketOf(log.state) ?? {};
-    log.system({ kind: 'endBucketMove', movedIn });
-    buckets.first.objects.set(`${origin}/catalog/${movedIn.toString(16).padStart(12, '0')}`, Uint8Array.of(0));
-    const id = (last: string): string => movedIn.toString(16).padStart(12, '0') + last.repeat(20);
-    log.system({ kind: 'appendBucketSegment', segment: { id: id('a'), sha256: 'h', bytes: 1 }, round: movedIn });
-    buckets.first.objects.set(`${origin}/marks/1-${id(digit)}`, new Uint8Array());
-    await set();
-    expect(buckets.first.keys('/marks/hold-rebuilt')).toHaveLength(holds);
-  });
+  ])(
+    'after an earlier move, pauses deletions in a copy only if needed: it ends with %s segment',
+    async (_, digit, pauses) => {
+      const { log, buckets, set } = setUp();
+      await set();
+      await set({ credentials: { ...KEY, endpoint: OTHER_ENDPOINT }, move: true });
+      const { origin, movedIn = 0 } = bucketOf(log.state) ?? {};
+      log.system({ kind: 'endBucketMove', movedIn });
+      buckets.first.objects.set(`${origin}/catalog/${movedIn.toString(16).padStart(12, '0')}`, Uint8Array.of(0));
+      const id = (last: string): string => movedIn.toString(16).padStart(12, '0') + last.repeat(20);
+      log.system({ kind: 'appendBucketSegment', segment: { id: id('a'), sha256: 'h', bytes: 1 }, round: movedIn });
+      buckets.first.objects.set(`${origin}/marks/1-${id(digit)}`, new Uint8Array());
+      await set();
+      expect(buckets.first.keys('/marks/hold-rebuilt')).toHaveLength(pauses);
+    },
+  );
 
   it('refuses another endpoint whose prefix belongs to another cluster of the same origin', async () => {
     const { log, buckets, set } = setUp();
@@ -251,7 +257,7 @@ describe('setting the bucket', () => {
     expect(ownerIn(buckets.other)).toEqual(owner);
   });
 
-  it('goes back in spite of that hold, and takes it along', async () => {
+  it('goes back in spite of that deletion pause, and takes it along', async () => {
     const { buckets, set } = setUp();
     await set();
     buckets.first.isDown = true;
