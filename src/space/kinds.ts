@@ -18,10 +18,10 @@ export const NAME_KINDS = ['caches', 'sources', 'testResults', 'replacedImages']
 export type NameKind = (typeof NAME_KINDS)[number];
 
 /**
- * The `NAME_KINDS` that can be held, which protects them from deletion. A job holds its image, a test run holds its
- * results, and a project without pipelines holds the names that only look like sources.
+ * The `NAME_KINDS` that can be pinned, which protects them from deletion. A job pins its image, a test run pins its
+ * results, and a project without pipelines pins the names that only look like sources.
  */
-export const HOLDABLE_KINDS: readonly string[] = ['sources', 'testResults', 'replacedImages'] satisfies NameKind[];
+export const PINNABLE_KINDS: readonly string[] = ['sources', 'testResults', 'replacedImages'] satisfies NameKind[];
 
 /** A kind of content that gives way when a store is full. */
 export type SpaceKind = BlobKind | NameKind;

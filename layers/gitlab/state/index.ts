@@ -54,7 +54,7 @@ export const stateLayer = defineStateLayer({
     repositories: ({ holdings }) => holdings.repositories.total,
   },
   // In a project without pipelines, a name that has the form of their sources was set by a tool.
-  holdsName: (state, { space, project }) =>
+  pinsName: (state, { space, project }) =>
     space === PIPELINE_SPACE && state.of(GitlabTables).pipelines.by.project.of(project).size === 0,
   checkInvariants(state) {
     const { pipelines } = state.of(GitlabTables);

@@ -25,7 +25,7 @@ export const stateLayer = defineStateLayer({
   sealed: {},
   expire: { testRun: expireTestRun },
   limitUses: { recordedTestRuns: ({ holdings }) => holdings.recordedTestRuns.total },
-  holdsName: (state, { space, name }) =>
+  pinsName: (state, { space, name }) =>
     space === TEST_RUN_SPACE && state.of(TestRunTables).testRuns.get(name)?.state === 'running',
   attemptEnded: closeTestRunsOf,
   dropLost,

@@ -1,5 +1,5 @@
 import { Semaphore } from '../../../src/async/semaphore.ts';
-import { HOLDABLE_KINDS, isNameKind } from '../../../src/space/kinds.ts';
+import { PINNABLE_KINDS, isNameKind } from '../../../src/space/kinds.ts';
 import {
   type NameSelector,
   type ContentNeed,
@@ -126,7 +126,7 @@ export class NeededAccount {
   /** Returns the size of the needed content, as far as it has been read. */
   size(precision: MeasurementMode): Omit<NeededSize, 'share'> {
     const { isExact } = MEASUREMENT_MODES[precision];
-    const holdable = this.#sets.values().filter(({ use }) => HOLDABLE_KINDS.includes(use));
+    const pinnable = this.#sets.values().filter(({ use }) => PINNABLE_KINDS.includes(use));
     const ofInputs = this.#sets.values().filter(({ use }) => use === 'inputs');
     const inputs = new Map(ofInputs.map(({ project, bytes }) => [project, bytes] as const));
     return {
@@ -134,7 +134,7 @@ export class NeededAccount {
       inputs,
       hasTooManyEntries: this.#hasTooManyEntries(),
       isCrowdedByNames: this.isCrowdedByNames,
-      holdableBytes: holdable.reduce((sum, set) => sum + (isExact ? this.#ownBytesOf(set) : set.bytes), 0),
+      pinnableBytes: pinnable.reduce((sum, set) => sum + (isExact ? this.#ownBytesOf(set) : set.bytes), 0),
     };
   }
 

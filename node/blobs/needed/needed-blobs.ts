@@ -51,7 +51,7 @@ const NOTHING_NEEDED: Omit<NeededSize, 'share'> = {
   inputs: new Map(),
   hasTooManyEntries: false,
   isCrowdedByNames: false,
-  holdableBytes: 0,
+  pinnableBytes: 0,
 };
 
 /**

@@ -97,8 +97,8 @@ export interface NeededSize {
    * help to get below that limit.
    */
   readonly isCrowdedByNames: boolean;
-  /** The size of the projects' content of the `HOLDABLE_KINDS`, such as test results. `bytes` does not include it. */
-  readonly holdableBytes: number;
+  /** The size of the projects' content of the `PINNABLE_KINDS`, such as test results. `bytes` does not include it. */
+  readonly pinnableBytes: number;
 }
 
 export function keyOfNeed({ project, use, content, digest }: ContentNeed): string {

@@ -17,7 +17,7 @@ import { damagedBlocks } from './table-file.ts';
  * The suffix of a hard link to a table. The link keeps a table that a compaction has removed until it is verified: if
  * the table is intact then, the compaction has read intact data.
  */
-export const HELD_SUFFIX = '.held';
+export const PINNED_SUFFIX = '.held';
 /** The name of a marker file. If it exists, all tables are verified the next time the database is opened. */
 export const SUSPECT_FILE = 'SUSPECT';
 
@@ -53,7 +53,7 @@ export async function checkBeforeOpening(folder: string, scope: OpeningScope): P
   for (const table of manifest.tables) {
     const isInRange = scope.ranges.some((range) => overlaps(table, range));
     if (!isInRange) bytesLeft -= table.bytes;
-    await (isInRange || bytesLeft >= 0 ? verifyTable(join(folder, table.name)) : hold(folder, table));
+    await (isInRange || bytesLeft >= 0 ? verifyTable(join(folder, table.name)) : pin(folder, table));
   }
   if (isSuspect) await rm(join(folder, SUSPECT_FILE));
 }
@@ -79,7 +79,7 @@ export interface PassStepResult {
 export async function checkWhileOpen(folder: string, step: PassStep): Promise<PassStepResult> {
   try {
     const tables = (await readManifest(folder))?.tables ?? [];
-    for (const table of tables) await hold(folder, table);
+    for (const table of tables) await pin(folder, table);
     const result = await verifyStep(folder, tables, step);
     await verifyCompacted(folder);
     return result;
@@ -131,24 +131,24 @@ function overlaps({ firstKey, lastKey }: LevelDbTable, { gte, lt }: DatabaseKeyR
   return lastKey >= gte && (lt === undefined || firstKey < lt);
 }
 
-async function hold(folder: string, { name }: LevelDbTable): Promise<void> {
-  const held = join(folder, name + HELD_SUFFIX);
+async function pin(folder: string, { name }: LevelDbTable): Promise<void> {
+  const pinned = join(folder, name + PINNED_SUFFIX);
   // A failure is ignored, because the table may have just been compacted, and some file systems have no hard links.
-  if (!existsSync(held)) await link(join(folder, name), held).catch(() => undefined);
+  if (!existsSync(pinned)) await link(join(folder, name), pinned).catch(() => undefined);
 }
 
 /**
- * Verifies the held tables that a compaction has removed, and releases them. A damaged table stays held, so that every
- * later check fails too.
+ * Verifies the pinned tables that a compaction has removed, and releases them. A damaged table stays pinned, so that
+ * every later check fails too.
  */
 async function verifyCompacted(folder: string): Promise<void> {
   const inodeOf = (path: string) => statSync(path, { bigint: true, throwIfNoEntry: false })?.ino;
   for (const name of await readdir(folder)) {
-    const held = join(folder, name);
+    const pinned = join(folder, name);
     // Inodes are compared because, in a copy of the folder, the table and its former link are different files.
-    if (!name.endsWith(HELD_SUFFIX) || inodeOf(held) === inodeOf(held.slice(0, -HELD_SUFFIX.length))) continue;
-    await verifyTable(held);
-    await rm(held, { force: true });
+    if (!name.endsWith(PINNED_SUFFIX) || inodeOf(pinned) === inodeOf(pinned.slice(0, -PINNED_SUFFIX.length))) continue;
+    await verifyTable(pinned);
+    await rm(pinned, { force: true });
   }
 }
 

@@ -4,7 +4,7 @@ import { Semaphore } from '../../../src/async/semaphore.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import { every, type Repeating } from '../every.ts';
 import { Thread } from '../threads/thread.ts';
-import { checkWhileOpen, HELD_SUFFIX, isCorrupt, type PassStep, type PassStepResult } from './check-database.ts';
+import { checkWhileOpen, PINNED_SUFFIX, isCorrupt, type PassStep, type PassStepResult } from './check-database.ts';
 
 export interface CheckThread {
   readonly checkWhileOpen: typeof checkWhileOpen;
@@ -58,7 +58,7 @@ export class DatabaseWatch {
     if (this.#isStepping) return;
     this.#isStepping = true;
     try {
-      const files = (await readdir(this.#folder)).filter((name) => !name.endsWith(HELD_SUFFIX)).join();
+      const files = (await readdir(this.#folder)).filter((name) => !name.endsWith(PINNED_SUFFIX)).join();
       if (performance.now() >= this.#pass.dueAt) await this.#continuePass();
       else if (files !== this.#files) await this.#check({ below: 0, bytes: 0 });
       this.#files = files;

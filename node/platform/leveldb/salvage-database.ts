@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { errorCode } from '../../../src/base/errors.ts';
 import { repairDatabase } from '../fs/database.ts';
 import { writeDurably } from '../fs/files.ts';
-import { HELD_SUFFIX } from './check-database.ts';
+import { PINNED_SUFFIX } from './check-database.ts';
 import { eraseDamagedFragments, logNames } from './log-file.ts';
 import { damagedBlocks, invalidateBlock } from './table-file.ts';
 
@@ -15,7 +15,7 @@ import { damagedBlocks, invalidateBlock } from './table-file.ts';
  */
 export async function salvageDatabase(folder: string): Promise<void> {
   for (const name of await readdir(folder)) {
-    if (name.endsWith(HELD_SUFFIX)) await rm(join(folder, name));
+    if (name.endsWith(PINNED_SUFFIX)) await rm(join(folder, name));
     if (name.endsWith('.ldb')) await salvageTable(join(folder, name));
   }
   for (const name of await logNames(folder)) await salvageLog(join(folder, name));

@@ -8,7 +8,7 @@ import { type Command, imageExpiryOf } from '../../../src/state/index.ts';
 import type { Member } from '../member/member.ts';
 
 /** Whether a deletion spares or includes the named content that unfinished work still uses. */
-export type HeldNames = 'spared' | 'included';
+export type PinnedNames = 'spared' | 'included';
 
 /**
  * The number of manifests that are examined in one turn of the event loop, and so the most that one proposal deletes.
@@ -31,12 +31,12 @@ export class ImageRelease {
    * Returns the command that deletes an unused image. Returns null if the manifest must stay, has changed since it was
    * read, or can be deleted only together with another manifest.
    */
-  deletionOf(manifest: ContentName, reason: UnusedReason, held: HeldNames = 'spared'): Command | null {
+  deletionOf(manifest: ContentName, reason: UnusedReason, pinned: PinnedNames = 'spared'): Command | null {
     const { replica, now } = this.#member;
     const { project, name, digest } = manifest;
     if (replica.state.names.in(IMAGE_SPACE, project).get(name) !== manifest) return null;
     const image = findUnusedImage(replica.state, manifest, reason, now());
-    if (image === null || (held === 'spared' && image.names.some(this.#isNeeded))) return null;
+    if (image === null || (pinned === 'spared' && image.names.some(this.#isNeeded))) return null;
     return { kind: 'deleteUnusedImage', project, path: pathOfImage(name), digest, reason, usedAt: image.usedAt };
   }
 

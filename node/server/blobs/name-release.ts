@@ -6,14 +6,14 @@ import type { Timestamp } from '../../../src/base/time.ts';
 import { type ContentName, nameKey } from '../../../src/content/content-name.ts';
 import type { ChargeTally } from '../../../src/projects/named-bytes.ts';
 import { isInProject, topLevelOf } from '../../../src/projects/project-settings.ts';
-import { HOLDABLE_KINDS, kindOfName, type NameKind, SPACE_OF_KIND } from '../../../src/space/kinds.ts';
+import { PINNABLE_KINDS, kindOfName, type NameKind, SPACE_OF_KIND } from '../../../src/space/kinds.ts';
 import { RECENT_PART } from '../../../src/space/rule.ts';
 import { type Command, limitOf, type NewName, storageOf } from '../../../src/state/index.ts';
 import { findUnusedImage, hooksOf } from '../../../src/state/member.ts';
 import { BLOB_LIMITS } from '../../blobs/bytes/index.ts';
 import type { NeededSize } from '../../blobs/index.ts';
 import type { Member } from '../member/member.ts';
-import type { HeldNames } from './image-release.ts';
+import type { PinnedNames } from './image-release.ts';
 import { bytesMissingForJobs } from './storage-claims.ts';
 
 /** A name that may give way now. */
@@ -54,14 +54,14 @@ export class NameRelease {
    * Returns the command that deletes a replaced image, or null if the image is spared or can be deleted only together
    * with another manifest.
    */
-  readonly #deletionOfImage: (name: ContentName, held: HeldNames) => Command | null;
+  readonly #deletionOfImage: (name: ContentName, pinned: PinnedNames) => Command | null;
   /** Measures a top-level project exactly. */
-  readonly #measure: (project: string) => Promise<Pick<NeededSize, 'bytes' | 'holdableBytes' | 'share'>>;
+  readonly #measure: (project: string) => Promise<Pick<NeededSize, 'bytes' | 'pinnableBytes' | 'share'>>;
 
   constructor(
     member: Member,
-    deletionOfImage: (name: ContentName, held: HeldNames) => Command | null,
-    measure: (project: string) => Promise<Pick<NeededSize, 'bytes' | 'holdableBytes' | 'share'>>,
+    deletionOfImage: (name: ContentName, pinned: PinnedNames) => Command | null,
+    measure: (project: string) => Promise<Pick<NeededSize, 'bytes' | 'pinnableBytes' | 'share'>>,
   ) {
     this.#member = member;
     this.#deletionOfImage = deletionOfImage;
@@ -80,7 +80,7 @@ export class NameRelease {
       .values()
       .filter((name) => kindOfName(name) === kind && name.usedAt <= usedUntil);
     const candidates = await this.#candidatesAmong(ofKind);
-    if (candidates.length === 0 && HOLDABLE_KINDS.includes(kind)) return await this.#releaseAboveShare(project);
+    if (candidates.length === 0 && PINNABLE_KINDS.includes(kind)) return await this.#releaseAboveShare(project);
     // The names may share most of their content, so their sizes serve only as relative weights.
     return await this.#delete(firstWithBytes(candidates, part * bytesOf(candidates)));
   }
@@ -172,29 +172,29 @@ export class NameRelease {
   }
 
   /**
-   * Deletes names of the `HOLDABLE_KINDS` in a top-level project that exceeds its share. `StorageAdmission` does not
-   * count the names that unfinished work holds, so they are protected only within the share of their project. Otherwise
+   * Deletes names of the `PINNABLE_KINDS` in a top-level project that exceeds its share. `StorageAdmission` does not
+   * count the names that unfinished work pins, so they are protected only within the share of their project. Otherwise
    * a team could fill the store with replaced images that its jobs refer to.
    */
   async #releaseAboveShare(project: string): Promise<boolean> {
     const team = topLevelOf(project);
-    const { bytes, holdableBytes, share } = await this.#measure(team);
-    const excess = bytes + holdableBytes - share;
+    const { bytes, pinnableBytes, share } = await this.#measure(team);
+    const excess = bytes + pinnableBytes - share;
     if (excess <= 0) return false;
-    for (const held of ['spared', 'included'] as const) {
-      const candidates = firstInLine((await this.#candidatesIn(team, held)).filter(isHoldable));
-      if (candidates.length > 0) return await this.#delete(firstWithBytes(candidates, excess), held);
+    for (const pinned of ['spared', 'included'] as const) {
+      const candidates = firstInLine((await this.#candidatesIn(team, pinned)).filter(isPinnable));
+      if (candidates.length > 0) return await this.#delete(firstWithBytes(candidates, excess), pinned);
     }
     return false;
   }
 
   /** Returns the candidates among the names of a project and its subprojects. */
-  #candidatesIn(project: string, held: HeldNames = 'spared'): Promise<readonly Candidate[]> {
+  #candidatesIn(project: string, pinned: PinnedNames = 'spared'): Promise<readonly Candidate[]> {
     const { project: byProject } = this.#member.replica.state.names.by;
     const projects = byProject.terms().filter((term) => isInProject(String(term), project));
     return this.#candidatesAmong(
       projects.flatMap((term) => byProject.of(term).from()),
-      held,
+      pinned,
     );
   }
 
@@ -204,12 +204,12 @@ export class NameRelease {
    */
   async #candidatesAmong(
     names: IteratorObject<ContentName>,
-    held: HeldNames = 'spared',
+    pinned: PinnedNames = 'spared',
   ): Promise<readonly Candidate[]> {
     const candidates: Candidate[] = [];
     for (const [at, name] of names.toArray().entries()) {
       if (at > 0 && at % NAMES_PER_TURN === 0) await nextTurn();
-      const candidate = this.#candidateOf(name, held);
+      const candidate = this.#candidateOf(name, pinned);
       if (candidate !== null) candidates.push(candidate);
     }
     const { images, others } = divide(candidates.sort((a, b) => a.usedAt - b.usedAt));
@@ -219,24 +219,24 @@ export class NameRelease {
   }
 
   /** Returns null if the name must stay. */
-  #candidateOf(name: ContentName, held: HeldNames): Candidate | null {
+  #candidateOf(name: ContentName, pinned: PinnedNames): Candidate | null {
     const { state } = this.#member.replica;
     const kind = kindOfName(name);
     if (kind === null) return null;
     if (kind === 'replacedImages') {
-      if (this.#deletionOfImage(name, held) === null) return null;
+      if (this.#deletionOfImage(name, pinned) === null) return null;
       const image = findUnusedImage(state, name, 'replaced', this.#member.now());
       return image && { name, ...image };
     }
-    const isHeld = held === 'spared' && hooksOf(state).some((layer) => layer.holdsName?.(state, name) === true);
-    return isHeld ? null : { name, names: [name], usedAt: name.usedAt };
+    const isPinned = pinned === 'spared' && hooksOf(state).some((layer) => layer.pinsName?.(state, name) === true);
+    return isPinned ? null : { name, names: [name], usedAt: name.usedAt };
   }
 
   /** Deletes the candidates, and returns whether any is gone. A name that was set again meanwhile stays. */
-  async #delete(candidates: readonly Candidate[], held: HeldNames = 'spared'): Promise<boolean> {
+  async #delete(candidates: readonly Candidate[], pinned: PinnedNames = 'spared'): Promise<boolean> {
     const { replica, logger } = this.#member;
     for (let from = 0; from < candidates.length; from += LIMITS.namesAtOnce) {
-      const commands = this.#commandsFor(candidates.slice(from, from + LIMITS.namesAtOnce), held);
+      const commands = this.#commandsFor(candidates.slice(from, from + LIMITS.namesAtOnce), pinned);
       if (commands.length > 0) await replica.propose(SYSTEM, commands);
     }
     const gone = candidates.filter(({ name }) => !replica.state.names.has(nameKey(name)));
@@ -244,9 +244,9 @@ export class NameRelease {
     return gone.length > 0;
   }
 
-  #commandsFor(candidates: readonly Candidate[], held: HeldNames): readonly Command[] {
+  #commandsFor(candidates: readonly Candidate[], pinned: PinnedNames): readonly Command[] {
     const { images, others } = divide(candidates);
-    const commands = images.flatMap(({ name }) => this.#deletionOfImage(name, held) ?? []);
+    const commands = images.flatMap(({ name }) => this.#deletionOfImage(name, pinned) ?? []);
     const deleted = others.map(({ name: { space, project, name, digest } }) => ({ space, project, name, digest }));
     return deleted.length === 0 ? commands : [...commands, { kind: 'changeNames', set: [], deleted, owner: null }];
   }
@@ -277,9 +277,9 @@ function firstInLine(candidates: readonly Candidate[]): readonly Candidate[] {
   return others.length > 0 ? others : images;
 }
 
-function isHoldable({ name }: Candidate): boolean {
+function isPinnable({ name }: Candidate): boolean {
   const kind = kindOfName(name);
-  return kind !== null && HOLDABLE_KINDS.includes(kind);
+  return kind !== null && PINNABLE_KINDS.includes(kind);
 }
 
 /** Returns the first candidates whose deletion frees at least `bytes`, or null if all of them free less. */

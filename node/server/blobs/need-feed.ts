@@ -51,7 +51,7 @@ export class NeedFeed {
   readonly #names = new Map<string, ContentName>();
   readonly #schedules = new Map<string, Schedule>();
   /** The needs of proposals that are not applied yet. */
-  readonly #held = new Set<readonly ContentNeed[]>();
+  readonly #pinned = new Set<readonly ContentNeed[]>();
   #reported = Promise.withResolvers<void>();
   readonly #awaited = new Map<JobId, Awaited>();
   /** Jobs that were already final when another job came to depend on them. Their outputs must still be looked up. */
@@ -126,15 +126,15 @@ export class NeedFeed {
 
   /**
    * Protects content from eviction while the command that needs it has not been applied yet.
-   * @returns the function that ends the hold
+   * @returns the function that unpins it
    */
-  hold(needs: readonly ContentNeed[]): () => void {
-    const held = [...needs];
-    this.#held.add(held);
-    this.#add(held);
+  pin(needs: readonly ContentNeed[]): () => void {
+    const pinned = [...needs];
+    this.#pinned.add(pinned);
+    this.#add(pinned);
     this.#report();
     return () => {
-      if (this.#held.delete(held)) this.#drop(held);
+      if (this.#pinned.delete(pinned)) this.#drop(pinned);
       this.#report();
     };
   }
@@ -173,7 +173,7 @@ export class NeedFeed {
     for (const job of jobs.values()) this.#addJob(job);
     for (const [key, schedule] of schedules) this.#onSchedule(key, schedule);
     for (const layer of this.#ofLayers) layer.count();
-    for (const held of this.#held) this.#add(held);
+    for (const pinned of this.#pinned) this.#add(pinned);
     this.#reportLimits();
     void this.#countNames(this.#uncounted);
   }

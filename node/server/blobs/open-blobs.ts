@@ -75,7 +75,7 @@ export async function openBlobs(
   const images = new ImageRelease(member, isNeeded);
   const names: NameRelease = new NameRelease(
     member,
-    (name, held) => images.deletionOf(name, 'replaced', held),
+    (name, pinned) => images.deletionOf(name, 'replaced', pinned),
     (project) => blobs.space.measure(project, 'exact'),
   );
   const blobs = shutdown.adopt(

@@ -18,7 +18,7 @@ import { type StorageClaim, claimsOf, contentKeptByCommand, findFullProjects } f
 export interface StorageAdmissionDependencies {
   readonly names: Pick<NameRelease, 'releaseBytes' | 'releaseForJobs' | 'releaseHalf'>;
   readonly sizing: Pick<NameSizing, 'recordMissingIn'>;
-  readonly feed: Pick<NeedFeed, 'isReporting' | 'ready' | 'has' | 'hold'>;
+  readonly feed: Pick<NeedFeed, 'isReporting' | 'ready' | 'has' | 'pin'>;
   readonly blobs: { measure(project: string, precision: MeasurementMode): Promise<NeededSize> };
 }
 
@@ -65,9 +65,9 @@ export class StorageAdmission implements ProposalGate {
   }
 
   async #pass(principal: Principal, commands: readonly Command[], propose: Propose): Promise<readonly CommandResult[]> {
-    using held = new DisposableStack();
+    using pins = new DisposableStack();
     const { refusals, results } = await this.#inOrder(principal, commands, async (before) => {
-      const refused = await this.#admitAll(principal, commands, held);
+      const refused = await this.#admitAll(principal, commands, pins);
       const admitted = commands.filter((_, at) => refused[at] === null);
       await this.#makeRoomForJobs(principal, admitted);
       await before;
@@ -113,7 +113,7 @@ export class StorageAdmission implements ProposalGate {
   async #admitAll(
     principal: Principal,
     commands: readonly Command[],
-    held: DisposableStack,
+    pins: DisposableStack,
   ): Promise<readonly (Refusal | null)[]> {
     const { replica } = this.#member;
     const { feed } = this.#dependencies;
@@ -122,8 +122,8 @@ export class StorageAdmission implements ProposalGate {
       if (claim.use === 'names') await this.#correctCharges(claim.project);
       if (!feed.isReporting) await feed.ready();
       const isKept = claim.needs.every((need) => feed.has(need));
-      const release = feed.hold(claim.needs);
-      held.defer(release);
+      const release = feed.pin(claim.needs);
+      pins.defer(release);
       const refusal = isKept ? null : (full.get(claim.project) ?? (await this.#check(claim, release)));
       if (refusal === null) return null;
       release();
@@ -149,7 +149,7 @@ export class StorageAdmission implements ProposalGate {
 
   /**
    * Measures a claim, and deletes names to make room if that helps. Returns the refusal, or null if the claim fits.
-   * @param release ends the hold on the content of the claim
+   * @param release unpins the content of the claim
    */
   async #check(claim: StorageClaim, release: () => void): Promise<Refusal | null> {
     const { replica } = this.#member;

@@ -28,7 +28,7 @@ export interface LayerHooks extends ChangeHooks {
   /** The functions that return how much is used of each limit that fills up over time. */
   readonly limitUses?: { readonly [Name in LimitName]?: (state: ClusterState) => number };
   /** Returns whether a name that would otherwise give way must stay, as when unfinished work needs it. */
-  holdsName?(state: ClusterState, name: ContentName): boolean;
+  pinsName?(state: ClusterState, name: ContentName): boolean;
   /**
    * Checks the layer's part of the state.
    * @throws AssertionError

@@ -318,11 +318,11 @@ describe('what a project keeps', () => {
     expect(needed.crowding()).toEqual([{ project: 'a', kind: 'sources' }]);
   });
 
-  it('measures the names that its jobs can hold apart from its share', async () => {
+  it('measures the names that its jobs can pin apart from its share', async () => {
     const { needed } = setUp();
     const uses = ['names', 'caches', 'testResults', 'replacedImages'] as const;
     needed.change(all(...uses.flatMap((use) => treesOf([formatName(textOf(use))], { use, content: 'blob' }))));
-    expect(await needed.measure('a', 'exact')).toMatchObject({ bytes: 5, holdableBytes: 10 });
+    expect(await needed.measure('a', 'exact')).toMatchObject({ bytes: 5, pinnableBytes: 10 });
   });
 
   it('counts the layers that replaced images share with tagged ones only once', async () => {
@@ -333,7 +333,7 @@ describe('what a project keeps', () => {
         { use, content: 'blob' },
       );
     needed.change(all(...layers('names', 'base', 'new'), ...layers('replacedImages', 'base', 'old', 'older')));
-    expect(await needed.measure('a', 'exact')).toMatchObject({ bytes: 10, holdableBytes: 10, share: 15 });
+    expect(await needed.measure('a', 'exact')).toMatchObject({ bytes: 10, pinnableBytes: 10, share: 15 });
     expect(needed.parts()).toContainEqual({ project: 'a', use: 'replacedImages', bytes: 10, partAboveShare: 1 / 2 });
   });
 

@@ -56,8 +56,8 @@ async function setUp(commands: readonly Command[], level: number = FEATURES.unus
   const namesWithShare = (share: number): NameRelease =>
     new NameRelease(
       testMember({ replica, now: () => applied.at, logger }),
-      (name, held) => release.deletionOf(name, 'replaced', held),
-      async () => ({ bytes: 1, holdableBytes: manifestsIn(applied, 'replaced').length, share }),
+      (name, pinned) => release.deletionOf(name, 'replaced', pinned),
+      async () => ({ bytes: 1, pinnableBytes: manifestsIn(applied, 'replaced').length, share }),
     );
   /** As for a full store, when each manifest has one byte. */
   const leftWithShare = async (share: number): Promise<readonly string[]> => {

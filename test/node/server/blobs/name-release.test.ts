@@ -8,7 +8,7 @@ import { changeNames, setProject, TestReplica } from '../../../src/builders.ts';
 import { createPipeline } from '../../../src/pipeline-builders.ts';
 import { testMember } from '../../../support/test-member.ts';
 
-const measure = async () => ({ bytes: 0, holdableBytes: 0, share: Infinity });
+const measure = async () => ({ bytes: 0, pinnableBytes: 0, share: Infinity });
 
 /** @param names `SPACE PROJECT NAME` of 10 bytes each, the least recently used first */
 function setUp(...names: readonly string[]) {
