@@ -31,7 +31,7 @@ import { byteStreamService, LogStreams } from './cas/byte-stream-service.ts';
 import { type CasStore, casStore } from './cas/cas-store.ts';
 import { CDC_CHUNK_BYTES } from './cas/split-and-splice.ts';
 import { Executions } from './execution/executions.ts';
-import { Holds } from './execution/holds.ts';
+import { Waiters } from './execution/waiters.ts';
 import { jobOfOperation } from './execution/operation.ts';
 
 export interface RemoteExecutionDependencies {
@@ -58,8 +58,8 @@ export function remoteExecutionServices({
     missing: (digests) => blobs.resultBlobs.missing(digests, project),
   });
   const cache = new ResultCache({ storeOf, results });
-  const holds = new Holds({ core, logger, graceMs: GRPC_LIMITS.leftMs });
-  const executions = new Executions({ core, store, cache, sections, holds, logger, cacheProperties });
+  const waiters = new Waiters({ core, logger, graceMs: GRPC_LIMITS.leftMs });
+  const executions = new Executions({ core, store, cache, sections, waiters, logger, cacheProperties });
   return [
     registration({
       service: Capabilities,

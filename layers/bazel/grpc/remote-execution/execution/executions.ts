@@ -35,7 +35,7 @@ import type { CasStore } from '../cas/cas-store.ts';
 import { MissingInputs } from '../cas/missing-inputs.ts';
 import { patientStore } from '../cas/patient-store.ts';
 import { buildResponse, whyCannotStart } from './execute-response.ts';
-import type { Holds } from './holds.ts';
+import type { Waiters } from './waiters.ts';
 import { actionOfJob, cachedResponse, endedOperation, failedResponse, operationOfJob, stageOf } from './operation.ts';
 import { resolveArguments, type KnownAction, readAction } from './read-action.ts';
 
@@ -44,7 +44,7 @@ export interface ExecutionsDependencies {
   readonly store: CasStore;
   readonly cache: ResultCache;
   readonly sections: CacheSections;
-  readonly holds: Holds;
+  readonly waiters: Waiters;
   readonly logger: Pick<Logger, 'warn'>;
   readonly cacheProperties: readonly string[];
 }
@@ -56,10 +56,10 @@ interface Followed extends SharedJob {
   /** The action of the job, or null if it has not been read yet. */
   readonly action: KnownAction | null;
   /**
-   * Whether the client has a hold on the job (see `Holds`). Holds are only counted, so a client that released one
-   * without having it would remove another client's hold.
+   * Whether the client counts as one of the `Waiters` of the job. They are only counted, so a client that released one
+   * without being one would remove another client.
    */
-  readonly hasHold: boolean;
+  readonly isWaiter: boolean;
   readonly arrival: ClientArrival;
 }
 
@@ -98,7 +98,7 @@ export class Executions {
     }
     const { id, job } = await this.#submit(request, action, place, call);
     const arrival = skipCacheLookup ? 'replacing' : 'waiting';
-    yield* this.#follow({ id, job, digest, action, hasHold: true, arrival }, call);
+    yield* this.#follow({ id, job, digest, action, isWaiter: true, arrival }, call);
   }
 
   /**
@@ -108,9 +108,9 @@ export class Executions {
   async *wait(id: JobId, call: AuthenticatedCall): Operations {
     const job = await this.#dependencies.core.job(id);
     const digest = actionOfJob(job);
-    const hasHold = !isFinalView(job) && (await this.#tryToHold(call.identity, id));
+    const isWaiter = !isFinalView(job) && (await this.#tryToAddWaiter(call.identity, id));
     const arrival = arrivalOfFollower(job);
-    yield* this.#follow({ id, job: isFinalView(job) ? null : job, digest, action: null, hasHold, arrival }, call);
+    yield* this.#follow({ id, job: isFinalView(job) ? null : job, digest, action: null, isWaiter, arrival }, call);
   }
 
   /**
@@ -127,13 +127,13 @@ export class Executions {
     return operationOfJob(job, actionOfJob(job), response);
   }
 
-  async #tryToHold(identity: Identity, id: JobId): Promise<boolean> {
+  async #tryToAddWaiter(identity: Identity, id: JobId): Promise<boolean> {
     try {
-      await this.#dependencies.holds.acquire(identity, id);
+      await this.#dependencies.waiters.acquire(identity, id);
       return true;
     } catch {
-      // The client can follow the job without a hold, which is refused if the job has just ended or is not shared. If
-      // the hold was added despite the error, the job merely runs to its end.
+      // The client can follow the job even if it is refused as a waiter, because the job has just ended or is not
+      // shared. If the waiter was added despite the error, the job merely runs to its end.
       return false;
     }
   }
@@ -179,7 +179,7 @@ export class Executions {
   }
 
   async *#follow(
-    { id, job: first, digest, action, hasHold, arrival }: Followed,
+    { id, job: first, digest, action, isWaiter, arrival }: Followed,
     { identity, signal }: AuthenticatedCall,
   ): Operations {
     let state: JobState | null = null;
@@ -202,7 +202,7 @@ export class Executions {
         yield operationOfJob(job, digest, null);
       }
     } finally {
-      if (hasHold && (state === null || !isFinalState(state))) this.#dependencies.holds.releaseLater(identity, id);
+      if (isWaiter && (state === null || !isFinalState(state))) this.#dependencies.waiters.releaseLater(identity, id);
     }
   }
 

@@ -100,7 +100,7 @@ it('returns a result that is too large for the cache', async () => {
 
 const PULL_FAILURE = 'its image: the registry does not answer';
 
-/** Waits for an action whose image cannot be pulled, and returns its status and the jobs whose holds are released. */
+/** Waits for an action whose image cannot be pulled, and returns its status and the jobs whose waiters are released. */
 async function waitWithoutImage(acquire: () => Promise<void>) {
   const job = {
     id: 'job',
@@ -113,7 +113,7 @@ async function waitWithoutImage(acquire: () => Promise<void>) {
   const released: string[] = [];
   const dependencies = {
     core: { job: async () => job },
-    holds: { acquire, releaseLater: (_: unknown, id: string) => void released.push(id) },
+    waiters: { acquire, releaseLater: (_: unknown, id: string) => void released.push(id) },
   } as unknown as ExecutionsDependencies;
   const call = { signal: new AbortController().signal } as AuthenticatedCall;
   const { status: end } = await responseIn(new Executions(dependencies).wait(job.id as JobId, call) as never);
@@ -126,7 +126,7 @@ it('reports that the image of an action cannot be pulled, although the job tries
   expect(released).toEqual(['job']);
 });
 
-it('releases no hold for a client that did not get one', async () => {
+it('releases no waiter for a client that did not get one', async () => {
   const { released } = await waitWithoutImage(() => Promise.reject(new Fault('noLeader', 'there is no leader')));
   expect(released).toEqual([]);
 });

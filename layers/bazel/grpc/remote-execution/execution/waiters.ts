@@ -3,7 +3,7 @@ import type { Identity } from '../../../../../src/access/auth.ts';
 import type { JobId } from '../../../../../src/base/ids.ts';
 import type { CoreCalls } from '../../../../../node/server/grpc/index.ts';
 
-export interface HoldsDependencies {
+export interface WaitersDependencies {
   readonly core: Pick<CoreCalls, 'addWaiter' | 'removeWaiter'>;
   readonly logger: Pick<Logger, 'info'>;
   /** How long a disconnected client may take to come back. */
@@ -11,21 +11,21 @@ export interface HoldsDependencies {
 }
 
 /**
- * Tracks which actions the clients of this node wait for. A hold is one client's entry in the count of an action's
- * waiters. When a client disconnects, its hold is released after a delay, because clients reconnect. An action that has
- * no holds left in the whole cluster is cancelled.
+ * Tracks which actions the clients of this node wait for. Each client counts as one waiter of its action.
+ * When a client disconnects, its waiter is released after a delay, because clients reconnect. An action that has
+ * no waiters left in the whole cluster is cancelled.
  */
-export class Holds {
-  readonly #dependencies: HoldsDependencies;
-  /** The timers that will release the holds of disconnected clients, by job. */
+export class Waiters {
+  readonly #dependencies: WaitersDependencies;
+  /** The timers that will release the waiters of disconnected clients, by job. */
   readonly #releaseTimers = new Map<JobId, NodeJS.Timeout[]>();
 
-  constructor(dependencies: HoldsDependencies) {
+  constructor(dependencies: WaitersDependencies) {
     this.#dependencies = dependencies;
   }
 
   /**
-   * Adds a hold, or takes over a hold on the job that is about to be released, as when a client reconnects.
+   * Adds a waiter, or takes over a waiter of the job that is about to be released, as when a client reconnects.
    * @throws Rejection `alreadyFinal`, `wrongState` when the job is not shared
    */
   async acquire(identity: Identity, id: JobId): Promise<void> {
@@ -36,7 +36,7 @@ export class Holds {
     else clearTimeout(timer);
   }
 
-  /** Releases a hold after the grace period. Call this when a client disconnects before the action has ended. */
+  /** Releases a waiter after the grace period. Call this when a client disconnects before the action has ended. */
   releaseLater(identity: Identity, id: JobId): void {
     const timers = this.#releaseTimers.get(id) ?? [];
     const timer = setTimeout(() => {
