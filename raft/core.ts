@@ -57,7 +57,7 @@ export class Core {
    * Messages that wait for writes of earlier steps. There is one for each peer and kind, since a newer message replaces
    * an older one.
    */
-  #held = new Map<string, { readonly seq: number; readonly message: Message }>();
+  #delayed = new Map<string, { readonly seq: number; readonly message: Message }>();
   #unfinishedRestore: SnapshotMeta | null;
 
   constructor(dependencies: RaftDependencies, options: RaftOptions, stored: StoredState) {
@@ -230,9 +230,9 @@ export class Core {
   persisted(seq: number): void {
     this.durability.persisted(seq);
     this.diskStalls = 0;
-    for (const [key, { seq: awaited, message }] of this.#held) {
+    for (const [key, { seq: awaited, message }] of this.#delayed) {
       if (awaited > this.durability.persistedSeq) continue;
-      this.#held.delete(key);
+      this.#delayed.delete(key);
       this.send(message);
     }
   }
@@ -283,13 +283,13 @@ export class Core {
       return;
     }
     const key = `${message.kind} ${message.to}`;
-    const held = this.#held.get(key)?.message;
+    const delayed = this.#delayed.get(key)?.message;
     const saysMore =
-      held?.kind === 'appendEntriesResponse' &&
+      delayed?.kind === 'appendEntriesResponse' &&
       message.kind === 'appendEntriesResponse' &&
-      held.term === message.term &&
-      held.index >= message.index;
-    if (!saysMore) this.#held.set(key, { seq: durability.issuedSeq, message });
+      delayed.term === message.term &&
+      delayed.index >= message.index;
+    if (!saysMore) this.#delayed.set(key, { seq: durability.issuedSeq, message });
   }
 
   #takeCommitted(): Entry[] {

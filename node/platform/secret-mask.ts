@@ -20,7 +20,7 @@ const IN_TOKEN = Uint8Array.from({ length: 256 }, (_, byte) => Number(/[\w.-]/.t
 /** The length of a key: the leading bytes by which a text to mask is looked up. Every such text is longer. */
 const KEY_BYTES = 4;
 /**
- * Longer texts are searched for in parts. This limits how much is held back when the output pauses, and masks parts of
+ * Longer texts are searched for in parts. This limits how much is buffered when the output pauses, and masks parts of
  * a text too. Encoders of base64 write lines of at least this length, so a part has at most one line break.
  */
 const PART_BYTES = 64;
@@ -45,10 +45,10 @@ interface Forms {
 /** Masks one output that arrives in chunks. */
 export class SecretMask {
   readonly #texts: MaskedTexts;
-  /** Bytes that may be the start of a secret and are held back. */
-  #held: Buffer = NOTHING;
-  /** The number of bytes at the start of `#held` that belong to a secret already masked. */
-  #heldMasked = 0;
+  /** Bytes that may be the start of a secret and are buffered. */
+  #buffered: Buffer = NOTHING;
+  /** The number of bytes at the start of `#buffered` that belong to a secret already masked. */
+  #bufferedMasked = 0;
   /** Whether the last bytes returned were a mask: adjacent parts of a secret share one. */
   #isMasking = false;
 
@@ -58,21 +58,21 @@ export class SecretMask {
 
   /** Returns everything that can be released already; the result may share memory with the chunk. */
   push(chunk: Buffer): Buffer {
-    return this.#mask(this.#held.length === 0 ? chunk : Buffer.concat([this.#held, chunk]), 'goesOn');
+    return this.#mask(this.#buffered.length === 0 ? chunk : Buffer.concat([this.#buffered, chunk]), 'goesOn');
   }
 
-  /** Returns the bytes that were held back. */
+  /** Returns the bytes that were buffered. */
   end(): Buffer {
-    return this.#mask(this.#held, 'ends');
+    return this.#mask(this.#buffered, 'ends');
   }
 
   /**
-   * Returns the masked output, and holds back what may be the start of a secret. Texts may overlap, for example parts
+   * Returns the masked output, and buffers what may be the start of a secret. Texts may overlap, for example parts
    * of the same value with different line breaks. Every byte of any match is masked.
    */
   #mask(output: Buffer, then: 'goesOn' | 'ends'): Buffer {
     const released: Buffer[] = [];
-    let maskedTo = this.#heldMasked;
+    let maskedTo = this.#bufferedMasked;
     let at = this.#texts.nextStart(output, 0);
     for (; at < output.length; at = this.#texts.nextStart(output, at + 1)) {
       const length = this.#texts.lengthAt(output, at, then);
@@ -84,8 +84,8 @@ export class SecretMask {
       maskedTo = Math.max(maskedTo, at + length);
     }
     this.#release(released, output.subarray(maskedTo, at));
-    this.#held = at < output.length ? Buffer.from(output.subarray(at)) : NOTHING;
-    this.#heldMasked = Math.max(0, maskedTo - at);
+    this.#buffered = at < output.length ? Buffer.from(output.subarray(at)) : NOTHING;
+    this.#bufferedMasked = Math.max(0, maskedTo - at);
     return released.length === 1 ? (released[0] as Buffer) : Buffer.concat(released);
   }
 

@@ -33,11 +33,11 @@ export async function* maskTokens(
   const anyOf = (texts: readonly string[]): string => texts.map(RegExp.escape).join('|');
   const secrets = new RegExp(`(${anyOf(prefixes)})${TOKEN}|(${anyOf(SECRET_PARAMETERS)})${PARAMETER}`, 'gi');
   const markers = [...prefixes, ...SECRET_PARAMETERS].map((marker) => marker.toLowerCase());
-  let held = '';
+  let buffered = '';
   /** Matches the rest of a secret with which the last chunk ended. */
   let rest: RegExp | null = null;
   for await (const chunk of chunks) {
-    let text: string = held + Buffer.from(chunk).toString('latin1');
+    let text: string = buffered + Buffer.from(chunk).toString('latin1');
     if (rest !== null) text = text.replace(rest, '');
     if (text === '') continue;
     rest = null;
@@ -48,10 +48,10 @@ export async function* maskTokens(
       end = index + whole.length;
       if (end === text.length) rest = new RegExp(`^${prefix === undefined ? PARAMETER : TOKEN}`);
     }
-    held = beginningOfMarker(text.slice(end), markers);
-    yield Buffer.from(shown + text.slice(end, text.length - held.length), 'latin1');
+    buffered = beginningOfMarker(text.slice(end), markers);
+    yield Buffer.from(shown + text.slice(end, text.length - buffered.length), 'latin1');
   }
-  yield Buffer.from(held, 'latin1');
+  yield Buffer.from(buffered, 'latin1');
 }
 
 /** Returns the longest suffix of the text that is a prefix of one of the `markers`, which introduce secrets. */

@@ -48,7 +48,7 @@ export class LogMask {
     return [masked, maskedBefore];
   }
 
-  /** Returns what was held back because it might have begun a secret, or null if nothing was. */
+  /** Returns what was buffered because it might have begun a secret, or null if nothing was. */
   end(at: string): LogPiecesAt | null {
     const streams = this.#streams;
     if (streams === null) return null;

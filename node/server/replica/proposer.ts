@@ -74,7 +74,7 @@ export class Proposer {
   /** Encoded proposals of this and other nodes that wait to be sent. `sequence` is null for those of other nodes. */
   #waiting: Waiting[] = [];
   #flushQueued = false;
-  /** Whether waiting proposals are held back for a pause, because an entry was refused or no leader is known. */
+  /** Whether waiting proposals are delayed for a pause, because an entry was refused or no leader is known. */
   #pausing = false;
   /** Batches that are being forwarded to the current leader. Those sent to a previous leader are not waited for. */
   #forwards = new Set<object>();

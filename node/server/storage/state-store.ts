@@ -262,7 +262,7 @@ function createStateStore(
   }
 
   /**
-   * Yields the rows of a dump, and holds back its end until all tables are verified. The receiver accepts nothing
+   * Yields the rows of a dump, and delays its end until all tables are verified. The receiver accepts nothing
    * before that end.
    */
   async function* verifiedRows(snapshot: DatabaseSnapshot): AsyncGenerator<DatabaseRow> {

@@ -213,7 +213,7 @@ export class AttemptLifecycle {
     for (const attempt of held) this.#unreported.add(attemptName(attempt));
   }
 
-  /** Resumes the attempts that were held back, which the runner process may now be able to run. */
+  /** Resumes the attempts that were delayed, which the runner process may now be able to run. */
   abilitiesChanged(): void {
     this.#starter.resume();
   }

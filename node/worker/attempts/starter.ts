@@ -174,7 +174,7 @@ export class Starter {
     for (const attempt of held) this.#claimed.add(attemptName(attempt));
   }
 
-  /** Begins the attempts that were held back. Call it when the abilities of the runner process have changed. */
+  /** Begins the attempts that were delayed. Call it when the abilities of the runner process have changed. */
   resume(): void {
     const jobs = [...this.#delayed.values()];
     this.#delayed.clear();

@@ -192,28 +192,28 @@ function* lexLeniently(source: string): Generator<string, void> {
  * @returns the offset of that value, or null at the end of the source
  */
 function* lexUntilCut(source: string, start: number): Generator<string, number | null> {
-  /** The lexemes since `heldOffset`, which wait until all brackets are closed. */
-  const held: string[] = [];
-  let heldOffset = start;
+  /** The lexemes since `bufferedOffset`, which wait until all brackets are closed. */
+  const buffered: string[] = [];
+  let bufferedOffset = start;
   let offset = start;
   let depth = 0;
   let isText = false;
   // A restarted lexer continues the document, so its first lexeme, the marker of a new document, is dropped.
   for (const lexeme of new Lexer().lex(source.slice(start)).drop(start === 0 ? 0 : 1)) {
     if (!isText) {
-      if (heldOffset > start && (lexeme === CST.FLOW_END || lacksClosingQuote(lexeme))) return heldOffset;
+      if (bufferedOffset > start && (lexeme === CST.FLOW_END || lacksClosingQuote(lexeme))) return bufferedOffset;
       if (lexeme === '[' || lexeme === '{') depth += 1;
       else if (lexeme === ']' || lexeme === '}') depth = Math.max(depth - 1, 0);
       else if (lexeme === CST.FLOW_END) depth = 0;
     }
     if (isText || !MARKERS.has(lexeme)) offset += lexeme.length;
     isText = !isText && lexeme === CST.SCALAR;
-    held.push(lexeme);
+    buffered.push(lexeme);
     if (depth > 0) continue;
-    yield* held.splice(0);
-    heldOffset = offset;
+    yield* buffered.splice(0);
+    bufferedOffset = offset;
   }
-  yield* held;
+  yield* buffered;
   return null;
 }
 

@@ -266,13 +266,13 @@ function producersOf(root: PipelineState): ReadonlyMap<string, ArtifactProducer>
   const producers = new Map<string, ArtifactProducer>();
   let depths: ReadonlyMap<string, number> | undefined;
   const jobs = allJobs(root);
-  const heldBack = jobs.filter(({ planned }) => planned.when === 'manual' || planned.startInMs > 0);
+  const postponed = jobs.filter(({ planned }) => planned.when === 'manual' || planned.startInMs > 0);
   for (const job of jobs) {
     const { view, planned } = job;
     if (planned.kind !== 'script' || view === null || view.finalAt === null) continue;
     if (planned.artifacts === null && planned.caches.length === 0) continue;
     const isSelfOrTrigger = ({ path }: PipelineJobState): boolean => path.every((name, at) => name === job.path[at]);
-    const isOutOfTurn = job.generation > 0 || heldBack.some(isSelfOrTrigger);
+    const isOutOfTurn = job.generation > 0 || postponed.some(isSelfOrTrigger);
     depths ??= depthsOf(root);
     producers.set(view.id, {
       depth: depths.get(fullName(job)) ?? 0,

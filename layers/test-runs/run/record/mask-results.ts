@@ -73,7 +73,7 @@ class ObservedMask {
   readonly #texts: MaskedTexts;
   #mask: SecretMask;
   /** The input that was pushed and is not released yet. */
-  #held = '';
+  #buffered = '';
 
   constructor(texts: MaskedTexts) {
     this.#texts = texts;
@@ -81,21 +81,21 @@ class ObservedMask {
   }
 
   push(piece: Buffer): string {
-    if (!this.hasMasked) this.#held += piece.toString('latin1');
+    if (!this.hasMasked) this.#buffered += piece.toString('latin1');
     return this.#compare(this.#mask.push(piece));
   }
 
   end(): string {
     const rest = this.#compare(this.#mask.end());
-    this.hasMasked ||= this.#held !== '';
+    this.hasMasked ||= this.#buffered !== '';
     this.#mask = new SecretMask(this.#texts);
     return rest;
   }
 
   #compare(released: Buffer): string {
     const text = released.toString('latin1');
-    this.hasMasked ||= !this.#held.startsWith(text);
-    this.#held = this.#held.slice(text.length);
+    this.hasMasked ||= !this.#buffered.startsWith(text);
+    this.#buffered = this.#buffered.slice(text.length);
     return text;
   }
 }

@@ -99,7 +99,7 @@ class RedirectListener {
   readonly #timer: NodeJS.Timeout;
   #redirect = Promise.withResolvers<Form | null>();
   /** The response that the browser is waiting for. */
-  #held: ServerResponse | null = null;
+  #delayedResponse: ServerResponse | null = null;
   #isExpired = false;
 
   private constructor(server: Server, { redirectUri, state, waitMs }: RedirectOptions) {
@@ -114,11 +114,11 @@ class RedirectListener {
     }, waitMs);
     server.on('request', ({ url = '' }, response) => {
       const fields = Object.fromEntries(URL.parse(url, origin)?.searchParams ?? []);
-      if (fields['state'] !== state || this.#held !== null) {
+      if (fields['state'] !== state || this.#delayedResponse !== null) {
         response.writeHead(400, PAGE_HEADERS).end('quorate login is not waiting for this request.\n');
         return;
       }
-      this.#held = response;
+      this.#delayedResponse = response;
       this.#redirect.resolve(fields);
     });
   }
@@ -141,8 +141,8 @@ class RedirectListener {
 
   /** Sends the browser to another address, from which it comes back again. */
   forward(location: string): void {
-    this.#held?.writeHead(303, { ...PAGE_HEADERS, location }).end();
-    this.#held = null;
+    this.#delayedResponse?.writeHead(303, { ...PAGE_HEADERS, location }).end();
+    this.#delayedResponse = null;
     this.#redirect = Promise.withResolvers();
   }
 
@@ -152,7 +152,7 @@ class RedirectListener {
    */
   async close(): Promise<void> {
     clearTimeout(this.#timer);
-    const response = this.#held;
+    const response = this.#delayedResponse;
     if (response !== null && !response.destroyed) {
       response.writeHead(200, PAGE_HEADERS).end('Close this page. The terminal shows the result of quorate login.\n');
       await once(response, 'close');

@@ -66,7 +66,7 @@ class TextEvents {
     );
   }
 
-  /** Moves a position back by the bytes that were held back, which a reader that reconnects has not received. */
+  /** Moves a position back by the bytes that were buffered, which a reader that reconnects has not received. */
   #withoutPartial({ attempt, stdout, stderr }: LogReadPosition): LogReadPosition {
     const { stdout: out, stderr: err } = this.#partial;
     return { attempt, stdout: Math.max(0, stdout - out.length), stderr: Math.max(0, stderr - err.length) };
