@@ -54,7 +54,7 @@ export interface MachineRunner extends RunnerRoom {
 export interface WaitingClass {
   readonly key: string;
   readonly demand: Resources;
-  /** The number of these jobs that their limits allow to start now. It is 0 if a pause or a limit holds all of them. */
+  /** The number of these jobs that their limits allow to start now. It is 0 if a pause or a limit blocks them all. */
   readonly jobs: number;
   /** When the first of them was queued. */
   readonly since: Timestamp;
@@ -106,7 +106,7 @@ export interface MachineRemoval {
 export interface ClassOutlook {
   /**
    * The prospect of the jobs:
-   * - `held`: a pause or a limit holds them.
+   * - `held`: a pause or a limit blocks them.
    * - `room`: all fit on present runners.
    * - `soon`: running jobs end before a machine could start.
    * - `coming`: machines are starting or planned for at least some of them.

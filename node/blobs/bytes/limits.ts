@@ -131,7 +131,7 @@ export const BLOB_LIMITS = {
    * An image layer whose fetch takes longer than this is forwarded while it arrives. If a fetch fails sooner, clients
    * get the reason.
    */
-  mirrorHoldMs: 1000,
+  mirrorForwardAfterMs: 1000,
   /** Data that was written this long ago counts as synced by the operating system: Linux does so within 35 s. */
   unsyncedMs: 120_000,
   /**

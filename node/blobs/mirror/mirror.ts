@@ -89,7 +89,7 @@ export class Mirror implements RegistryMirror {
   async beginFetch(content: MirroredContent, project = NO_PROJECT): Promise<Arrival | null> {
     let fetcher = this.#dependencies.self;
     const providing = this.#provide(content, project, (id) => (fetcher = id));
-    while ((await withTimeout(providing, this.#limits.mirrorHoldMs)) === TIMED_OUT) {
+    while ((await withTimeout(providing, this.#limits.mirrorForwardAfterMs)) === TIMED_OUT) {
       const at = fetcher;
       // If the size cannot be read, the loop keeps waiting: the registry may not have answered yet, or the member runs
       // an earlier version.

@@ -30,7 +30,8 @@ export function reservationJobScript(...first: readonly string[]): string {
 }
 
 /**
- * Returns the image of a reservation job. Its entrypoint is cleared, because it applies to the client's command instead.
+ * Returns the image of a reservation job. Its entrypoint is cleared, because it applies to the client's command
+ * instead.
  */
 export function reservationJobImage(image: NonNullable<JobSpec['image']>): { name: string; entrypoint: string[] } {
   return { ...(typeof image === 'string' ? { name: image } : image), entrypoint: [] };

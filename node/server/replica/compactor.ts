@@ -70,11 +70,11 @@ export class Compactor {
   #compactableIndex(durable: Index): Index {
     const { loop, snapshots } = this.#dependencies;
     const { core } = loop;
-    const { compactBytes, keptEntries, heldEntries, heldBytes, heldForSnapshot } = this.#limits;
+    const { compactBytes, keptEntries, retainedEntries, retainedBytes, retainedForSnapshot } = this.#limits;
     const usual = durable - (core.logBytes > compactBytes ? Math.floor(keptEntries / 10) : keptEntries);
-    const factor = core.progress().some(({ peer }) => snapshots.isCatchingUp(peer)) ? heldForSnapshot : 1;
-    const mayHold = core.logBytes <= heldBytes * factor && durable - core.firstIndex <= heldEntries * factor;
-    return mayHold ? Math.min(usual, this.#leastHeld()) : usual;
+    const factor = core.progress().some(({ peer }) => snapshots.isCatchingUp(peer)) ? retainedForSnapshot : 1;
+    const mayRetain = core.logBytes <= retainedBytes * factor && durable - core.firstIndex <= retainedEntries * factor;
+    return mayRetain ? Math.min(usual, this.#leastAtFollowers()) : usual;
   }
 
   /**
@@ -82,7 +82,7 @@ export class Compactor {
    * sent to it. A follower that catches up counts even while it is silent, or one pause of its process would waste the
    * transfer.
    */
-  #leastHeld(): Index {
+  #leastAtFollowers(): Index {
     const { loop, snapshots } = this.#dependencies;
     let least = Number.POSITIVE_INFINITY;
     for (const { peer, matchIndex, state, recentActive } of loop.core.progress()) {

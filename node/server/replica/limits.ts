@@ -25,13 +25,13 @@ export const REPLICA_LIMITS = {
   /** A compaction keeps this many entries for slow followers. */
   keptEntries: 5_000,
   /** The log may grow to this size while an active follower lacks older entries. */
-  heldEntries: 100_000,
-  heldBytes: 256 * 1024 * 1024,
+  retainedEntries: 100_000,
+  retainedBytes: 256 * 1024 * 1024,
   /**
-   * The factor on `heldEntries` and `heldBytes` while a follower fetches a snapshot and catches up, which can take many
-   * minutes.
+   * The factor on `retainedEntries` and `retainedBytes` while a follower fetches a snapshot and catches up, which
+   * can take many minutes.
    */
-  heldForSnapshot: 8,
+  retainedForSnapshot: 8,
 } as const;
 
 export const REPLICA_TIMES = {

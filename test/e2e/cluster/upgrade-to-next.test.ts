@@ -11,7 +11,7 @@ import {
   accessTo,
   COMPARE_OFTEN,
   expectEqualStates,
-  expectHeldBack,
+  expectLevelBlocked,
   LEASE,
   raiseLevel,
   replaceProgram,
@@ -33,7 +33,7 @@ describe('a cluster that is upgraded to a version with a new field, command and 
     next = await buildNextVersion(join(programs.path, 'next'));
     const [first, ...others] = cluster().nodes as Three<NodeProcess>;
     await replaceProgram(cluster(), first, next, COMPARE_OFTEN);
-    await expectHeldBack(cluster(), LATEST_LEVEL, NEXT_LEVEL, [
+    await expectLevelBlocked(cluster(), LATEST_LEVEL, NEXT_LEVEL, [
       () => first.api.http.post('/v1/jobs', greeting),
       () => first.api.http.send('PUT', '/v1/notes/one', note),
     ]);

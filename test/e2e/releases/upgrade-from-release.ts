@@ -17,7 +17,7 @@ import {
   accessTo,
   COMPARE_OFTEN,
   expectEqualStates,
-  expectHeldBack,
+  expectLevelBlocked,
   idOf,
   LEASE,
   raiseLevel,
@@ -48,7 +48,7 @@ export async function testUpgradeFrom(release: Release): Promise<void> {
 
     await replaceProgram(cluster(), first, QUORATE, COMPARE_OFTEN);
     const ofLevel2 = () => first.api.http.send('PUT', '/v1/cluster/settings', { body: '{"upgradeAfter":"1h"}' });
-    await expectHeldBack(cluster(), release.level, LATEST_LEVEL, release.level < 2 ? [ofLevel2] : []);
+    await expectLevelBlocked(cluster(), release.level, LATEST_LEVEL, release.level < 2 ? [ofLevel2] : []);
     await progress();
     await replaceProgram(cluster(), second, QUORATE, COMPARE_OFTEN);
     await replaceProgram(cluster(), third, QUORATE, [...COMPARE_OFTEN, '--engine', 'local']);

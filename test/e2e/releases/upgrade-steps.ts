@@ -25,7 +25,7 @@ export async function replaceProgram(
 }
 
 /** While only the first node has the new version, what needs its level is refused, and the message names the others. */
-export async function expectHeldBack(
+export async function expectLevelBlocked(
   cluster: TestCluster,
   level: number,
   newLevel: number,

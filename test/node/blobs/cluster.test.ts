@@ -472,7 +472,7 @@ describe('content of another registry', () => {
   test('is read from the member that fetches it while it arrives', async () => {
     const registry = await startSlowRegistry('named');
     const mirrored = [parseMirroredRegistry(registry.host)!];
-    const cluster = await BlobCluster.start(2, { mirrors: [mirrored, mirrored], limits: { mirrorHoldMs: 5 } });
+    const cluster = await BlobCluster.start(2, { mirrors: [mirrored, mirrored], limits: { mirrorForwardAfterMs: 5 } });
     const name = nameOf(registry.layer);
     const [fetcher] = cluster.wanted(name);
     const { blobs } = cluster.nodes.find(({ id }) => id !== fetcher)!;

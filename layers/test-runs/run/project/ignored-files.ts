@@ -91,11 +91,11 @@ export function ignoredEntriesWithinLimits(
 }
 
 /**
- * Returns whether a file probably holds a secret. Tests and their data are mostly exempt, because they often have
+ * Returns whether a file probably contains a secret. Tests and their data are mostly exempt, because they often have
  * invented passwords.
- * @param holdsSecret tests a text for the values of real secrets
+ * @param containsSecret tests a text for the values of real secrets
  */
-export function isLikelySecret(entry: ScannedEntry, holdsSecret: (text: string) => boolean): boolean {
+export function isLikelySecret(entry: ScannedEntry, containsSecret: (text: string) => boolean): boolean {
   const { path } = entry;
   if (entry.kind !== 'file' || TEST_FILE.test(path)) return false;
   if (SECRET_PATH.test(path)) return true;
@@ -103,7 +103,7 @@ export function isLikelySecret(entry: ScannedEntry, holdsSecret: (text: string) 
   if (!isTestData && SECRET_WORD.test(path) && !CODE.test(path)) return true;
   if (entry.size > SETTINGS_BYTES || !SETTINGS.test(basename(path))) return false;
   const text = readFileSync(entry.source, 'utf8');
-  return holdsSecret(text) || (!isTestData && !text.includes('\0') && SECRET_TEXT.test(text));
+  return containsSecret(text) || (!isTestData && !text.includes('\0') && SECRET_TEXT.test(text));
 }
 
 /**

@@ -208,9 +208,9 @@ function chooseIgnored(
     ...[...fitting.values()].flat(),
     ...whole.flatMap((path) => [...walkReadable(root, path, real(join(root, path)))]),
   ];
-  const holdsSecret = (text: string): boolean => jobSecrets?.areIn(text) === true;
+  const containsSecret = (text: string): boolean => jobSecrets?.areIn(text) === true;
   const { secret = [], entries = [] } = Object.groupBy(found, (entry) =>
-    site === 'cluster' && isLikelySecret(entry, holdsSecret) ? 'secret' : 'entries',
+    site === 'cluster' && isLikelySecret(entry, containsSecret) ? 'secret' : 'entries',
   );
   const large = other.filter((path) => !fitting.has(path) && !whole.some((one) => isWithin(one, path)));
   const isBuiltByCommand = (path: string): boolean => {

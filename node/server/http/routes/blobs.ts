@@ -30,7 +30,7 @@ export type ServedBlobs = Pick<
   'put' | 'putAll' | 'putArchive' | 'putPart' | 'open' | 'stat' | 'missing' | 'exportAll' | 'keepAsLog'
 >;
 
-export type Precondition = 'holds' | 'notModified' | 'failed';
+export type Precondition = 'met' | 'notModified' | 'failed';
 
 export type RequestedRange =
   | { readonly kind: 'whole' }
@@ -161,7 +161,7 @@ export function checkPreconditions(headers: IncomingHttpHeaders, etag: string): 
   if (match !== undefined && !matchesEtag(match, etag)) return 'failed';
   // If-None-Match uses weak comparison: a compressing proxy marks the tag as weak.
   if (noneMatch !== undefined && matchesEtag(noneMatch.replaceAll('W/"', '"'), etag)) return 'notModified';
-  return 'holds';
+  return 'met';
 }
 
 /** @param list tags separated by commas, or `*` for any file */

@@ -25,7 +25,11 @@ async function mirrorOf(...registries: readonly Pick<ImageRegistry, 'host'>[]) {
   return await mirrorAt(2, registries);
 }
 
-async function mirrorAt(level: number, registries: readonly Pick<ImageRegistry, 'host'>[], mirrorHoldMs = 60_000) {
+async function mirrorAt(
+  level: number,
+  registries: readonly Pick<ImageRegistry, 'host'>[],
+  mirrorForwardAfterMs = 60_000,
+) {
   const mirrors = registries.map(({ host }) => parseMirroredRegistry(host)!);
   const folder = await tempFolder();
   const key = await createNodeKey();
@@ -38,7 +42,7 @@ async function mirrorAt(level: number, registries: readonly Pick<ImageRegistry, 
     advertise: [],
   };
   const data = { folder, capacityBytes: 1e9, copies: 1, network, mirrors };
-  const blobs = await BlobHost.open({ ...data, limits: { mirrorHoldMs } }, logger);
+  const blobs = await BlobHost.open({ ...data, limits: { mirrorForwardAfterMs } }, logger);
   onTestFinished(() => blobs.close());
   const core = new FakeCore();
   if (level > 1) core.replica.system({ kind: 'raiseLevel', level });

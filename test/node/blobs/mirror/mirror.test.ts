@@ -99,7 +99,10 @@ it('waits for the whole layer if a member of an earlier version fetches it', asy
       clock: () => 0,
       logger: pino({ level: 'silent' }),
     },
-    { registries: [{ name: REGISTRY, origin: 'http://127.0.0.1:1' }], limits: { ...BLOB_LIMITS, mirrorHoldMs: 1 } },
+    {
+      registries: [{ name: REGISTRY, origin: 'http://127.0.0.1:1' }],
+      limits: { ...BLOB_LIMITS, mirrorForwardAfterMs: 1 },
+    },
   );
   const content: MirroredContent = { repository: { registry: REGISTRY, path: 'app' }, kind: 'blob', name: BLOBS[0]! };
   expect(await mirror.beginFetch(content)).toBeNull();

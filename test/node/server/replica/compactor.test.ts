@@ -68,27 +68,27 @@ describe('Compactor', () => {
   it('keeps nothing for followers once the log is too long, by count or by bytes', async () => {
     const { compactor, loop, applier, peers, reported } = setUp();
     peers.push({ matchIndex: 0, state: 'probe', recentActive: true });
-    applier.applied = REPLICA_LIMITS.heldEntries + 2;
+    applier.applied = REPLICA_LIMITS.retainedEntries + 2;
     compactor.consider();
     await compactor.settled();
-    loop.core.logBytes = REPLICA_LIMITS.heldBytes + 1;
+    loop.core.logBytes = REPLICA_LIMITS.retainedBytes + 1;
     applier.applied = REPLICA_LIMITS.compactEntries;
     compactor.consider();
     await compactor.settled();
     const shorter = REPLICA_LIMITS.compactEntries - REPLICA_LIMITS.keptEntries / 10;
     expect(reported).toEqual([
-      { kind: 'compact', index: REPLICA_LIMITS.heldEntries + 2 - REPLICA_LIMITS.keptEntries },
+      { kind: 'compact', index: REPLICA_LIMITS.retainedEntries + 2 - REPLICA_LIMITS.keptEntries },
       { kind: 'compact', index: shorter },
     ]);
   });
 
   it('keeps a longer log for a follower that fetches a snapshot, even while it is silent, but within a limit', async () => {
     const { compactor, applier, peers, snapshots, reported } = setUp();
-    const { heldEntries, heldForSnapshot, keptEntries } = REPLICA_LIMITS;
+    const { retainedEntries, retainedForSnapshot, keptEntries } = REPLICA_LIMITS;
     peers.push({ matchIndex: 0, state: 'snapshot', recentActive: false });
     snapshots.underWay = 0;
     snapshots.isCatchingUp = () => true;
-    applier.applied = heldEntries * heldForSnapshot;
+    applier.applied = retainedEntries * retainedForSnapshot;
     compactor.consider();
     await compactor.settled();
     expect(reported).toEqual([]);
