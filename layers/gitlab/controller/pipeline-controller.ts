@@ -7,7 +7,7 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import { isRefusal } from '../../../src/base/refusal.ts';
 import { isFinal } from '../../../src/jobs/job.ts';
 import { CHILD_LABEL, type Pipeline } from '../rules/pipelines/pipeline.ts';
-import { type ChangeEvent, identify } from '../../../src/state/index.ts';
+import { type ChangeEvent, identify, isLive } from '../../../src/state/index.ts';
 import type { NotePipelineCommand } from '../state/pipeline-commands.ts';
 import { levelOf } from '../../../src/state/tables/cluster-level.ts';
 import { GitlabTables } from '../state/tables.ts';
@@ -68,7 +68,9 @@ export class PipelineController {
       const { job, before } = change;
       const staysUnfinished =
         !isFinal(job) && before !== null && ['waiting', 'queued', 'assigned', 'running'].includes(before);
-      if (job.plan.parent !== null || (staysUnfinished && job.spec.labels?.[CHILD_LABEL] === undefined)) return;
+      // A deployment that waits again may have to be withdrawn.
+      const matters = job.spec.labels?.[CHILD_LABEL] !== undefined || (job.past.length > 0 && !isLive(job));
+      if (job.plan.parent !== null || (staysUnfinished && !matters)) return;
     }
     this.#changedAt = index;
     // A failed call can be ignored: the thread has ended, so the task fails too, and the next task reads the state.

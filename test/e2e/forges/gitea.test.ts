@@ -100,9 +100,23 @@ describe('a repository of Gitea', { ...needs('gitea', 'sandboxes'), timeout: 240
     const older = await releaseOf(repo.push('release', { slow: '', 'child.yml': JSON.stringify({ gate, deploy }) }));
     repo.copy.git('rm', 'slow');
     await releaseOf(repo.push('release', { quick: '' }));
-    expect((await repo.quorate(['pipeline', 'play', 'release > gate', older])).stdout).toContain('has begun or waits to deploy');
+    expect((await repo.quorate(['pipeline', 'play', 'release > gate', older])).stdout).toContain(
+      'has begun or waits to deploy',
+    );
     await repo.quorate(['pipeline', 'retry', 'release', older]);
     expect((await repo.quorate(['pipeline', 'play', 'release > gate', older])).stdout).toContain('| deployed');
+  });
+
+  it("orders the jobs of a child by its trigger job's environment", async () => {
+    const release = { environment: 'production', trigger: { include: 'child.yml', strategy: 'depend' } };
+    const repo = await connectNew(cluster(), gitea, 'child', { release });
+    const child = JSON.stringify({ apply: { script: 'test ! -e broken' } });
+    const commit = repo.push('release', { broken: '', 'child.yml': child });
+    expect(await repo.verdictOf(commit)).toBe('failure');
+    repo.copy.git('rm', 'broken');
+    expect(await repo.verdictOf(repo.push('release', { repaired: '' }))).toBe('success');
+    const [older] = (await repo.client.pipelines.list({ commit })).items;
+    expect((await repo.quorate(['pipeline', 'retry', older!.id])).stdout).toContain('retry the job by its name');
   });
 
   it('lets a deployment wait for that of an older commit in its resource group', async () => {

@@ -41,6 +41,7 @@ export async function advance({ run, start, changes, onState }: AdvanceOptions):
   const cancelled = new Set<string>();
   const started = new Set<string>();
   const postponed = new Set<string>();
+  const ordered = new Set<string>();
   const idOf = ({ job }: LocatedJob): string => JSON.stringify([job.path, job.generation]);
   for (;;) {
     const state = run.state();
@@ -48,8 +49,7 @@ export async function advance({ run, start, changes, onState }: AdvanceOptions):
     const obsolete = obsoleteJobs(state).filter((id) => !cancelled.has(id));
     await forEachWithRetry(obsolete, (id) => run.cancelJob(id));
     for (const id of obsolete) cancelled.add(id);
-    const backingOff = allJobs(state).filter(({ view }) => view?.waitsFor?.why === 'backoff');
-    await forEachWithRetry(backingOff, async (job) => await DeploymentOrder.of(run, job)?.withdrawOvertaken(job.view));
+    await withdrawOvertakenDeployments(run, state, ordered);
     const due = dueJobs(state, run.record.played);
     const untried = due.filter((located) => !postponed.has(idOf(located)));
     // With a damaged record, a job could stay due after its submission, and would then be submitted without end.
@@ -67,6 +67,22 @@ export async function advance({ run, start, changes, onState }: AdvanceOptions):
     started.clear();
     postponed.clear();
   }
+}
+
+/**
+ * Checks each unfinished deployment after its submission, and again whenever it has lost an attempt.
+ * @param checked the checks that this process has made, to which it adds
+ */
+async function withdrawOvertakenDeployments(run: StoredRun, state: PipelineState, checked: Set<string>): Promise<void> {
+  const due = allJobs(state).flatMap((job) => {
+    const { view } = job;
+    if (view === null || isFinalView(view)) return [];
+    const key = `${view.id} ${view.attempts.filter(({ endedAt }) => endedAt !== null).length}`;
+    const order = checked.has(key) ? null : DeploymentOrder.of(run, job);
+    checked.add(key);
+    return order === null ? [] : [{ order, view }];
+  });
+  await forEachWithRetry(due, ({ order, view }) => order.withdrawOvertaken(view));
 }
 
 /**

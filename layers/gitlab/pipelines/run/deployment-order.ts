@@ -23,50 +23,62 @@ interface OtherDeployment {
   readonly job: JobView;
 }
 
-/** Orders one deployment among the other deployments to its environment. */
-export class DeploymentOrder {
-  readonly #run: StoredRun;
-  readonly #environment: string;
-  readonly #path: JobPath;
+interface Deployment {
+  readonly environment: string;
+  readonly path: JobPath;
+  /** Whether the environment is that of a trigger job above it. Such a job may be one step of the deployment. */
+  readonly isInherited: boolean;
   /**
    * The job itself or a trigger job above it, if a user has started that by its name. This may be a rollback, so it may
    * follow the newer deployments that were submitted before it.
    */
-  readonly #requested: JobPath | undefined;
+  readonly requested: JobPath | undefined;
+}
+
+/** Orders one deployment among the other deployments to its environment. */
+export class DeploymentOrder {
+  readonly #run: StoredRun;
+  readonly #deployment: Deployment;
 
   /** Returns null for a job that needs no ordering. */
   static of(run: StoredRun, job: Pick<PipelineJobState, 'planned' | 'path' | 'generation'>): DeploymentOrder | null {
     const { planned, path, generation } = job;
-    if (run.record.event === undefined || planned.environment?.action !== 'start') return null;
+    if (run.record.event === undefined || (planned.environment?.action ?? 'start') !== 'start') return null;
+    const ancestry = path.map((_, at) => path.slice(0, at + 1));
+    const trigger = ancestry
+      .slice(0, -1)
+      .flatMap((above) => run.submittedJob(above) ?? [])
+      .findLast((above) => isDeployment(above) && environmentOf(above) !== undefined);
+    const environment = planned.environment?.name ?? (trigger && environmentOf(trigger));
+    if (environment === undefined) return null;
     // The name of a trigger job stands for the jobs of its child too, until one of these is retried again.
     const isByName = (named: JobPath): boolean => {
       const play = run.decisions.played[hashJobPath(named)];
       return play?.isByName === true && play.generation === generation;
     };
-    const requested = planned.when === 'manual' ? path : path.map((_, at) => path.slice(0, at + 1)).findLast(isByName);
-    return new DeploymentOrder(run, planned.environment.name, path, requested);
+    const requested = planned.when === 'manual' ? path : ancestry.findLast(isByName);
+    return new DeploymentOrder(run, { environment, path, isInherited: planned.environment === null, requested });
   }
 
-  private constructor(run: StoredRun, environment: string, path: JobPath, requested: JobPath | undefined) {
+  private constructor(run: StoredRun, deployment: Deployment) {
     this.#run = run;
-    this.#environment = environment;
-    this.#path = path;
-    this.#requested = requested;
+    this.#deployment = deployment;
   }
 
   /** @throws Rejection `wrongState` if the deployment is outdated */
   async expectLatest(): Promise<void> {
-    if (this.#requested?.length === this.#path.length) return;
+    const { environment, path, requested } = this.#deployment;
+    if (requested?.length === path.length) return;
     const newer = (await this.#findOthers()).find(({ isNewer }) => isNewer);
     if (newer === undefined) return;
     const commit = newer.commit?.slice(0, SHORT_COMMIT_LENGTH);
-    const problem = `the newer commit ${commit} has begun or waits to deploy to ${this.#environment}`;
+    const problem = `the newer commit ${commit} has begun or waits to deploy to ${environment}`;
     throw new Rejection('wrongState', `${problem}; to go back to this commit, retry the job by its name`);
   }
 
   /** Cancels a submitted job if it could run after a newer deployment, and the older ones that could run after it. */
-  async withdrawOvertaken(own: JobView | null): Promise<void> {
-    if (own === null) return;
+  async withdrawOvertaken(own: JobView): Promise<void> {
+    if (!isDeployment(own)) return;
     for (const { isNewer, job } of await this.#findOthers()) {
       if (isNewer && canRunAfter(own, job)) return await this.#run.cancelJob(own.id);
       if (!isNewer && isPostponedBeyond(job, own)) await this.#run.cancelJob(job.id);
@@ -76,25 +88,29 @@ export class DeploymentOrder {
   /** Returns the deployments of other commits that wait or have started, except those that a rollback undoes. */
   async #findOthers(): Promise<readonly OtherDeployment[]> {
     const { client, group } = this.#run;
+    const { environment, isInherited, requested } = this.#deployment;
     const own = await client.pipelines.get(group.id);
     const query = { project: own.project, origin: own.origin ?? undefined, limit: LIMITS.listMax };
-    const label = [`${ENVIRONMENT_LABELS.name}=${shorten(this.#environment)}`];
+    const label = [`${ENVIRONMENT_LABELS.name}=${shorten(environment)}`];
     const found: OtherDeployment[] = [];
     for (const { id, event, commit, status, job: preparation } of (await client.pipelines.list(query)).items) {
       // The id of the job that prepares an event begins with the time at which the cluster has read the ref.
       const isNewer = (preparation ?? '') > (own.job ?? '');
       if (event === undefined || commit === own.commit || (!isNewer && status !== 'running')) continue;
       for await (const job of client.jobs.all({ group: id, label }))
-        if (isDeployment(job) && (!isFinalView(job) || hasStarted(job))) found.push({ isNewer, commit, job });
+        // A newer trigger job that waits for the resource group must not interrupt the steps of this deployment.
+        if (isDeployment(job) && (hasStarted(job) || (!isInherited && !isFinalView(job))))
+          found.push({ isNewer, commit, job });
     }
-    const requestedAt = (this.#requested && this.#run.submittedJob(this.#requested)?.submittedAt) ?? '';
+    const requestedAt = (requested && this.#run.submittedJob(requested)?.submittedAt) ?? '';
     return found.filter(({ isNewer, job }) => !isNewer || job.submittedAt > requestedAt);
   }
 }
 
-/** The newer job may have been submitted between the check of the older one and its submission. */
 function canRunAfter(older: JobView, newer: JobView): boolean {
-  return newer.submittedAt <= older.submittedAt || isPostponedBeyond(older, newer);
+  const isPassed = older.state !== 'running' && hasStarted(newer);
+  // The newer job may have been submitted between the check of the older one and its submission.
+  return isPassed || newer.submittedAt <= older.submittedAt || isPostponedBeyond(older, newer);
 }
 
 /** Returns whether a job waits for a time by which the other one may have started. */
@@ -105,6 +121,10 @@ function isPostponedBeyond(job: JobView, other: JobView): boolean {
 /** Returns the time for which a job waits, in milliseconds, or 0 if it waits for none. */
 function postponedUntil({ waitsFor }: JobView): number {
   return waitsFor !== null && 'until' in waitsFor ? Date.parse(waitsFor.until) : 0;
+}
+
+function environmentOf({ spec }: JobView): string | undefined {
+  return spec.labels?.[ENVIRONMENT_LABELS.name];
 }
 
 function isDeployment({ parent, spec: { labels = {}, commandLine } }: JobView): boolean {

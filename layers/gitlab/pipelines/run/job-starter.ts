@@ -7,7 +7,6 @@ import { parseName } from '../../../../src/content/cas/digest.ts';
 import { isolationLabel } from '../../../../src/jobs/isolation.ts';
 import { FOLDERS } from '../../rules/job/ci-job.ts';
 import { Variables, type CiVariable } from '../../rules/job/variables.ts';
-import { retryRequest } from '../../../../node/client/retry-request.ts';
 import { StoredFolder } from '../../../../node/client/stored-folder.ts';
 import type { RepositoryFiles } from '../config/config.ts';
 import { InvalidConfig } from '../config/problem.ts';
@@ -87,9 +86,8 @@ export class JobStarter {
     const { record, group } = this.#run;
     const pipelineUrl = record.clusterUrl && `${record.clusterUrl}/ui/pipelines/${group.id}`;
     const common = { run: record, job, path, generation, given, pipelineUrl };
-    const order = DeploymentOrder.of(this.#run, { planned: job, path, generation });
     try {
-      await order?.expectLatest();
+      await DeploymentOrder.of(this.#run, { planned: job, path, generation })?.expectLatest();
       const named = new Map(pipeline.jobs.map((state) => [state.planned.name, state]));
       const foreign = job.kind === 'script' ? this.#fromOtherPipelines(job, Variables.ofJob(given, job)) : [];
       const dependencies = [...job.dependencies.flatMap((name) => named.get(name) ?? []), ...foreign];
@@ -108,8 +106,6 @@ export class JobStarter {
         const due = { ...start, job, run: recordFor(common.run, Variables.ofJob(given, job, inputs.dotenv)) };
         await this.#startScript({ ...due, usesDeclaredSize: declaresSize(due) && (await this.#usesDeclaredSizes()) });
       }
-      // Repeating the whole start would skip this step, because the job is submitted.
-      if (order !== null) await retryRequest(() => order.withdrawOvertaken(this.#run.submittedJob(path)));
     } catch (error) {
       const spec = failureSpec(common, `ERROR: the job cannot start: ${reasonOf(error, common.run)}`);
       await this.#run.submit(common, spec);
@@ -139,8 +135,8 @@ export class JobStarter {
     const spec = scriptSpec(start, { ...placement, access });
     const hasTags = start.job.tags.length > 0;
     // A size that the job has declared must not move it away from the machines that have its tags.
-    const withUsualSize = (): JobSpec => scriptSpec({ ...start, usesDeclaredSize: false }, { ...placement, access });
-    if (hasTags && placement.tags === 'require' && (await this.#needsStoppedWorker(withUsualSize())))
+    const forTags = start.usesDeclaredSize === true ? { ...spec, resources: { cpu: 0 }, limits: undefined } : spec;
+    if (hasTags && placement.tags === 'require' && (await this.#needsStoppedWorker(forTags)))
       return await this.#startScript(start, { ...placement, tags: 'ignore' });
     try {
       await this.#run.submit(start, { ...spec, ...this.#extra });
