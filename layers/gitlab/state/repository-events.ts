@@ -2,6 +2,7 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import { type Refusal, refuse } from '../../../src/base/refusal.ts';
 import type { ChangeSet, ClusterState } from '../../../src/state/index.ts';
 import { cancelWithChildren } from '../../../src/state/layer.ts';
+import { headKey } from '../rules/forges/repository.ts';
 import { type EventStage, hasStatus, isPast, type RepositoryEvent } from '../rules/forges/repository-event.ts';
 import { isFinished, type Pipeline } from '../rules/pipelines/pipeline.ts';
 import { GitlabTables } from './tables.ts';
@@ -16,7 +17,15 @@ export function putEvent(changes: ChangeSet, event: Omit<RepositoryEvent, 'index
   // The oldest event without a pipeline gives way. One whose status is not yet posted does so only as a last resort.
   const isOverfull = past.size > LIMITS.repositoryUnreported;
   const oldest = past.from().find(({ id, isReported }) => id !== event.id && (isReported || isOverfull));
-  if (oldest !== undefined) changes.put(repositoryEvents, oldest.id, null);
+  if (oldest !== undefined) removeEvent(changes, oldest);
+}
+
+/** The ref's head forgets the event too. Otherwise, a pull request would take its branch for tested. */
+function removeEvent(changes: ChangeSet, { id, repository, ref }: RepositoryEvent): void {
+  const { repositoryEvents, repositoryHeads } = changes.state.of(GitlabTables);
+  changes.put(repositoryEvents, id, null);
+  const head = repositoryHeads.get(headKey({ repository, ref: ref ?? '' }));
+  if (head?.event === id) changes.put(repositoryHeads, headKey(head), { ...head, event: null });
 }
 
 export function findEvent(state: ClusterState, id: string): RepositoryEvent | Refusal {
@@ -42,6 +51,6 @@ export function removeEventOf(changes: ChangeSet, pipeline: Pipeline): void {
   const { repositoryEvents } = changes.state.of(GitlabTables);
   const event = pipeline.event === undefined ? undefined : repositoryEvents.get(pipeline.event);
   if (event === undefined) return;
-  if (event.isReported && isFinished(pipeline)) changes.put(repositoryEvents, event.id, null);
+  if (event.isReported && isFinished(pipeline)) removeEvent(changes, event);
   else putEvent(changes, { ...event, stage: { kind: 'superseded', reason: 'its pipeline has expired' } });
 }

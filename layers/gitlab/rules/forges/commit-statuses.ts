@@ -139,7 +139,10 @@ function latestOfEachRef(all: readonly EventFacts[]): readonly EventFacts[] {
 /** Returns whether an event that has not tested the commit, or whose ref is gone, leaves the result to the others. */
 function isExcused(facts: EventFacts, all: readonly EventFacts[]): boolean {
   const { event, pipeline, isCurrent, isRefGone } = facts;
-  const others = all.filter((other) => other !== facts && other.pipeline !== undefined);
+  // The pipeline of a tag often only publishes, so it stands in for no branch or pull request.
+  const others = all.filter(
+    (other) => other !== facts && other.pipeline !== undefined && (isOfTag(event) || !isOfTag(other.event)),
+  );
   // A failure for a closed pull request or a deleted branch must not block a new one with the same commit.
   if (isRefGone && others.some((other) => other.isCurrent && isOfPush(other.event) === isOfPush(event))) return true;
   const isCancelled = pipeline?.status === 'canceled' && !isCurrent && !hasFailedJob(pipeline);
@@ -150,6 +153,10 @@ function isExcused(facts: EventFacts, all: readonly EventFacts[]): boolean {
 
 function hasFailedJob({ counts, allowedFailures = 0 }: Pipeline): boolean {
   return (counts.failed ?? 0) > allowedFailures;
+}
+
+function isOfTag({ ref }: RepositoryEvent): boolean {
+  return parseRef(ref ?? '').kind === 'tag';
 }
 
 function isOfPush({ ref }: RepositoryEvent): boolean {

@@ -68,7 +68,7 @@ export interface RepositoryHead extends RefPosition {
   readonly repository: string;
   readonly project: string;
   readonly ref: string;
-  /** The event that has moved the ref here, or null if the ref has started nothing. */
+  /** The event that has moved the ref here, or null if there was none or it has been removed. */
   readonly event: string | null;
 }
 

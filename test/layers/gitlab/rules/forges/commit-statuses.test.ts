@@ -57,6 +57,12 @@ describe('the status of a commit', () => {
       'failure',
     ],
     ['the same beside only a push', [gone(ran(REQUEST, 'failed')), ran(BRANCH, 'success')], 'failure'],
+    [
+      'a failure on a deleted branch beside a tag',
+      [gone(ran(BRANCH, 'failed')), ran('refs/tags/v1', 'success')],
+      'failure',
+    ],
+    ['a superseded push beside a tag', [past(ran(BRANCH, 'canceled')), ran('refs/tags/v1', 'success')], 'error'],
     ['a later pipeline of the same ref', [ran(BRANCH, 'failed'), ran(BRANCH, 'success')], 'success'],
     ['a cancelled pipeline beside a success', [ran(BRANCH, 'canceled'), ran(REQUEST, 'success')], 'error'],
     [
