@@ -3,6 +3,10 @@ import { ENVIRONMENT_LABEL } from '../../../../src/jobs/debug-copy.ts';
 import type { ReceivedJob } from './received-job.ts';
 import type { ServerVariables } from './server-variables.ts';
 
+const ENVIRONMENT_VARIABLE = 'CI_ENVIRONMENT_NAME';
+/** A deployment needs its label even if the name cannot be shown. */
+const HIDDEN_ENVIRONMENT = '(hidden)';
+
 /**
  * Returns the labels from which the console shows a job's commit, and links to the commit and the job at its server.
  * With the label of its environment, `quorate debug` asks before it repeats a deployment.
@@ -17,10 +21,12 @@ export function commitLabels(job: ReceivedJob, values: Pick<ServerVariables, 'is
     'gitlab.project': valueOf('CI_PROJECT_URL'),
     'gitlab.commit': job.git_info?.sha ?? '',
     'gitlab.author': valueOf('CI_COMMIT_AUTHOR'),
-    [ENVIRONMENT_LABEL]: valueOf('CI_ENVIRONMENT_NAME'),
   };
   // A value that is not valid in a label is left out, so that it cannot fail the job. So is a private value.
   const isUsable = (value: string): boolean =>
     value !== '' && shortText.safeParse(value).success && !values.isPrivate(value);
-  return Object.fromEntries(Object.entries(labels).filter(([, value]) => isUsable(value)));
+  const usable = Object.fromEntries(Object.entries(labels).filter(([, value]) => isUsable(value)));
+  if (!job.variables.some(({ key, value }) => key === ENVIRONMENT_VARIABLE && value !== '')) return usable;
+  const environment = valueOf(ENVIRONMENT_VARIABLE);
+  return { ...usable, [ENVIRONMENT_LABEL]: isUsable(environment) ? environment : HIDDEN_ENVIRONMENT };
 }

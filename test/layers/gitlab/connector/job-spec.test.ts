@@ -344,6 +344,12 @@ describe('the labels of a job', () => {
     });
   });
 
+  it('mark a deployment whose environment equals a private value', () => {
+    const environment = variable('CI_ENVIRONMENT_NAME', 'production');
+    const labels = labelsWith(environment, variable('NODE_ENV', 'production', { public: false }));
+    expect(labels).toMatchObject({ environment: '(hidden)' });
+  });
+
   it.each([
     ['is masked', variable('CI_COMMIT_AUTHOR', 'Ada', { masked: true })],
     ['contains a private value', variable('CI_COMMIT_AUTHOR', 'Ada private-value')],
