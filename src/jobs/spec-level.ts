@@ -51,11 +51,19 @@ const OPTIONAL_FOR_MACHINES: ReadonlySet<Feature | false> = new Set([
   'spec.logTransfers',
 ] as const);
 
-/** Returns the level that a worker or a runner process must support to run this job. */
-export function machineLevelFor(spec: JobSpec): number {
-  return levelNeededFor([
-    ...featuresOfSpec(spec).filter((feature) => !OPTIONAL_FOR_MACHINES.has(feature)),
+/** Returns the level that a worker must support to understand the fields of this spec. */
+export function workerLevelFor(spec: JobSpec): number {
+  return levelNeededFor(featuresOfSpec(spec).filter((feature) => !OPTIONAL_FOR_MACHINES.has(feature)));
+}
+
+/**
+ * Returns the level that a runner process must support to run this job. It also depends on a label and a variable, which
+ * older members accept without a meaning. No plan may therefore depend on it.
+ */
+export function runnerLevelFor(spec: JobSpec): number {
+  const ofOwnJobs = levelNeededFor([
     spec.env?.[REPOSITORY_EVENT_VARIABLE] !== undefined && 'repositories',
     isDebugCopy(spec) && 'debugCopies',
   ]);
+  return Math.max(workerLevelFor(spec), ofOwnJobs);
 }

@@ -1,6 +1,6 @@
-import { FEATURES, levelHas } from '../base/features.ts';
-import { type Constraint, LEVEL_LABEL } from '../resources/constraint.ts';
-import { machineLevelFor } from './spec-level.ts';
+import { type Feature, FEATURES, levelHas } from '../base/features.ts';
+import { type Constraint, formatConstraint, LEVEL_LABEL } from '../resources/constraint.ts';
+import { workerLevelFor } from './spec-level.ts';
 import type { JobSpec } from './spec.ts';
 
 /**
@@ -9,10 +9,18 @@ import type { JobSpec } from './spec.ts';
  * the constraint.
  */
 export function levelConstraint(spec: JobSpec): Constraint | null {
-  const needed = machineLevelFor(spec);
+  const needed = workerLevelFor(spec);
   // Older fields get no constraint: members of earlier versions accept them too, and all members must derive the same
   // plan.
-  if (!levelHas(needed, 'workerLevels')) return null;
+  return levelHas(needed, 'workerLevels') ? constraintForLevel(needed) : null;
+}
+
+/** Returns a constraint for a spec that keeps the job off workers without this feature. */
+export function requireOfWorkers(feature: Feature): string {
+  return formatConstraint(constraintForLevel(FEATURES[feature]));
+}
+
+function constraintForLevel(needed: number): Constraint {
   const values = Array.from({ length: needed - FEATURES.workers }, (_, at) => String(FEATURES.workers + at));
   return { label: LEVEL_LABEL, operator: 'notIn', values };
 }

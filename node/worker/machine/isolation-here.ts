@@ -1,6 +1,6 @@
 import { FEATURES, levelHas } from '../../../src/base/features.ts';
 import { type Isolation, isolationLabel, isolationOf, isPrivileged, OFFERED } from '../../../src/jobs/isolation.ts';
-import { machineLevelFor } from '../../../src/jobs/spec-level.ts';
+import { runnerLevelFor } from '../../../src/jobs/spec-level.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import { LATEST_LEVEL } from '../../../src/state/tables/cluster-level.ts';
 import type { Assignment, OfferedIsolations } from '../../runner/index.ts';
@@ -75,7 +75,7 @@ export interface MachineObstacle {
  */
 export function levelObstacle(spec: JobSpec, level: number): MachineObstacle | null {
   if (level >= LATEST_LEVEL) return null;
-  if (machineLevelFor(spec) <= Math.max(level, FEATURES.runnerIsolation)) return null;
+  if (runnerLevelFor(spec) <= Math.max(level, FEATURES.runnerIsolation)) return null;
   return { kind: 'outdated', reason: 'the runner process of an earlier version does not know all fields of the job' };
 }
 

@@ -11,6 +11,7 @@ import { importImage } from '../../support/images/import-image.ts';
 import { needs } from '../../support/needs/needs.ts';
 import { QUORATE } from '../../support/nodes/program.ts';
 import { useCluster } from '../../support/nodes/use-cluster.ts';
+import { waitUntil } from '../../support/wait-until.ts';
 import { projectFolder } from '../../support/workloads/project-folder.ts';
 
 const cluster = useCluster({ size: 1 });
@@ -121,6 +122,26 @@ describe('the copy of a job', needs('sandboxes'), () => {
     expect((await debug(id, '')).stdout).toMatch(/^1\n/);
     await client.jobs.retry(producer);
     expect((await debug(id, '')).stderr).toContain('has run again');
+  });
+
+  it('is refused if that job has run again while the original was running', async () => {
+    const producer = await finished({ command: ['sh', '-c', ': >made; exit 1'], outputs: ['made'] });
+    const dependsOn = [{ job: producer, on: 'finished' }] as const;
+    const inputs = { outputsOf: [{ job: producer }] };
+    const stdin = JSON.stringify({
+      project: 'shop',
+      command: ['sleep', '600'],
+      resources: { cpu: 0 },
+      dependsOn,
+      inputs,
+    });
+    const id = (await runQuorate(['submit', '--file', '-'], { env, stdin })).stdout.trim();
+    await waitUntil('its start', async () => (await client.jobs.get(id)).state === 'running' || null);
+    await client.jobs.retry(producer);
+    await client.jobs.wait(producer);
+    await client.jobs.cancel(id);
+    await client.jobs.wait(id);
+    expect((await debug(id, '', '--before')).stderr).toContain('has run again');
   });
 
   it('is not any job that has its label', async () => {

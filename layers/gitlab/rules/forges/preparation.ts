@@ -6,6 +6,7 @@ import { MIRROR_CACHE_PREFIX, type RefTrust, REPOSITORY_EVENT_VARIABLE } from '.
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { shorten } from '../../../../src/base/text.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
+import { requireOfWorkers } from '../../../../src/jobs/worker-level.ts';
 import { formatConstraint } from '../../../../src/resources/constraint.ts';
 import type { VariableValues } from '../job/variables.ts';
 import { nameOfRepository, type ParsedRef, type Repository, type RepositorySettings } from './repository.ts';
@@ -50,7 +51,8 @@ export function trustOfRef(
  * objects of a fork stay out of that cache, and on the machines for forks.
  */
 export function preparationSpec({ id, project, url, settings }: Repository, preparation: Preparation): JobSpec {
-  const { queue, isolation = 'sandbox', constraints = [] } = settings.job ?? {};
+  const { queue, isolation = 'sandbox' } = settings.job ?? {};
+  const constraints = [...(settings.job?.constraints ?? []), requireOfWorkers('repositories')];
   const common: JobSpec = {
     command: ['quorate', 'repo', 'prepare'],
     name: shorten(`prepare ${nameOfRepository({ url })}, ${describeRef(preparation.ref)}`),

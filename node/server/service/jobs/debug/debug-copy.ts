@@ -8,6 +8,8 @@ import { DEBUG_LABEL, EXEC_LABEL, SUPPORTS_DEBUGGING } from '../../../../../src/
 import type { FinalJob } from '../../../../../src/jobs/job.ts';
 import { specWithRaisedMemory } from '../../../../../src/jobs/more-memory.ts';
 import type { JobSpec } from '../../../../../src/jobs/spec.ts';
+import { requireOfWorkers } from '../../../../../src/jobs/worker-level.ts';
+import { LIFETIME_MARGIN_MS } from '../../../../../src/matching/pool-fit.ts';
 import {
   reservationJobImage,
   reservationJobScript,
@@ -74,12 +76,14 @@ const FIELDS = {
   outputsRetention: 'dropped',
 } as const satisfies Record<keyof JobSpec, 'kept' | 'replaced' | 'dropped'>;
 
-/** Returns the spec of the copy with this id. */
-export function debugCopyOf(original: FinalJob, id: JobId): JobSpec {
+/**
+ * Returns the spec of the copy with this id.
+ * @param lifetimeMs that of the machines of the pool in which the original has run, if they have one
+ */
+export function debugCopyOf(original: FinalJob, id: JobId, lifetimeMs = Infinity): JobSpec {
   const spec = specWithRaisedMemory(original.spec, original.past);
   const { image, inputs, caches, helper } = spec;
   const producers = new Set(inputs?.outputsOf?.map(({ job }) => job));
-  const timeoutMs = Math.min((original.plan.timeoutMs ?? 0) + LIMITS.debugMs, LIMITS.timeoutMaxMs);
   return {
     ...Object.fromEntries(Object.entries(spec).filter(([field]) => FIELDS[field as keyof JobSpec] === 'kept')),
     ...(image !== undefined && { image: reservationJobImage(image) }),
@@ -87,14 +91,23 @@ export function debugCopyOf(original: FinalJob, id: JobId): JobSpec {
     name: shorten(`debug ${spec.name ?? original.id}`),
     ...(hasSteps(spec) && { stdin: `quorate_copy=true\n${spec.stdin}` }),
     labels: { [DEBUG_LABEL]: original.id },
-    constraints: [...(spec.constraints ?? []), `${EXEC_LABEL} != no`],
+    constraints: [...(spec.constraints ?? []), `${EXEC_LABEL} != no`, requireOfWorkers('debugCopies')],
     ...(helper?.before && { helper: { before: helper.before } }),
     ...(caches && { caches: caches.filter(({ mode }) => mode !== 'write').map((one) => ({ ...one, mode: 'read' })) }),
     ...(producers.size > 0 && { dependsOn: Array.from(producers, (job) => ({ job, on: 'finished' })) }),
-    timeout: `${timeoutMs}ms`,
+    timeout: `${timeoutOfCopy(original, lifetimeMs)}ms`,
     queueTimeout: `${LIMITS.debugQueueMs}ms`,
     retry: 'never',
   };
+}
+
+/** Leaves time for the shell after the command, as far as the original's pool can still run the copy. */
+function timeoutOfCopy({ plan, past }: FinalJob, lifetimeMs: number): number {
+  const last = past.at(-1);
+  const ranMs = last === undefined ? 0 : Math.max(0, last.endedAt - (last.startedAt ?? last.endedAt));
+  // The second margin is for a machine that takes long to start, and then has less than its lifetime left.
+  const inPoolMs = Math.max(lifetimeMs - 2 * LIFETIME_MARGIN_MS, plan.timeoutMs ?? 1);
+  return Math.min((plan.timeoutMs ?? ranMs) + LIMITS.debugMs, inPoolMs, LIMITS.timeoutMaxMs);
 }
 
 /** Returns the command that a client starts in the copy with this id. */

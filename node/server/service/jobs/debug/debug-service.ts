@@ -47,8 +47,9 @@ export class DebugService {
     await this.#expectProducers(original);
 
     const copy = newId() as JobId;
+    const pool = replica.state.pools.get(original.past.at(-1)?.pool ?? '');
     const [result] = await submitter.submit(identity, [
-      { id: copy, spec: debugCopyOf(original, copy), idempotency: null },
+      { id: copy, spec: debugCopyOf(original, copy, pool?.settings.lifetimeMs), idempotency: null },
     ]);
     assert(result !== undefined, 'a submission has a result');
     if (!result.ok && result.code === 'unknownSecret')
@@ -60,10 +61,11 @@ export class DebugService {
     return { job: toJobView(await jobs.get(copy)), command: debugCommandOf(original, copy, request) };
   }
 
-  async #expectProducers({ spec, finalAt }: FinalJob): Promise<void> {
+  async #expectProducers({ spec, past, finalAt }: FinalJob): Promise<void> {
+    const inputsAt = past.at(-1)?.assignedAt ?? finalAt;
     for (const { job } of spec.inputs?.outputsOf ?? []) {
       const producer = await this.#dependencies.jobs.find(job);
-      if (producer !== null && isFinal(producer) && producer.finalAt <= finalAt) continue;
+      if (producer !== null && isFinal(producer) && producer.finalAt <= inputsAt) continue;
       const change = producer === null ? 'was deleted' : 'has run again';
       throw new Rejection('gone', `the inputs of the job are gone: job ${job}, which has made some, ${change}`);
     }
