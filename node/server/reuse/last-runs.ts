@@ -19,6 +19,13 @@ export interface KeyedRun {
   readonly key: ResultKey;
 }
 
+interface Entries {
+  /** The latest run comes first. */
+  readonly runs: readonly KeyedRun[];
+  /** Whether the entry of the reader's own section names a job that is gone, or that no longer has a key. */
+  readonly hasLostOwn: boolean;
+}
+
 /**
  * Remembers which job last ran with each key, and with each name. The entries are in the store of results that build
  * tools use too, and are evicted and discarded with theirs (docs/internals/formats.md#the-results-of-jobs).
@@ -35,15 +42,18 @@ export class LastRuns {
   /**
    * Returns the last run with this key in each section that the job may read, the latest first. Unlike in the build
    * cache, a protected run is not preferred, because a branch could then never replace it with a fresh one.
+   *
+   * It returns none if the last run of the job's own section was deleted or retried, because that may have failed.
    */
   async withKey(job: Job, key: ResultKey): Promise<readonly KeyedRun[]> {
-    const runs = await this.#read(job, ['key', key.hash]);
+    const { runs, hasLostOwn } = await this.#read(job, ['key', key.hash]);
+    if (hasLostOwn) return [];
     return runs.filter((run) => run.key.hash === key.hash && trustsCachesOf(job, run.job) && trustsRefOf(job, run.job));
   }
 
   /** Returns the last run with the job's name in each section that the job may read, the latest first. */
   async withName(job: Job): Promise<readonly KeyedRun[]> {
-    return await this.#read(job, nameOf(job));
+    return (await this.#read(job, nameOf(job))).runs;
   }
 
   /**
@@ -55,17 +65,21 @@ export class LastRuns {
     await Promise.all(entries.map((name) => this.#dependencies.store.put(name, Buffer.from(job.id))));
   }
 
-  async #read(reader: Job, subject: readonly string[]): Promise<readonly KeyedRun[]> {
+  async #read(reader: Job, subject: readonly string[]): Promise<Entries> {
     const { store, jobs } = this.#dependencies;
-    const readSection = async (section: CacheSection): Promise<readonly KeyedRun[]> => {
+    const runs: KeyedRun[] = [];
+    let hasLostOwn = false;
+    const readSection = async (section: CacheSection): Promise<void> => {
       const bytes = await store.get(entryName(reader, section, subject));
-      const job = bytes === null ? null : await jobs.find(Buffer.from(bytes).toString() as JobId);
-      if (job?.plan.project !== reader.plan.project || sectionOf(job) !== section) return [];
-      const key = resultKeyOf(job);
-      return key === undefined ? [] : [{ job, key }];
+      if (bytes === null) return;
+      const job = await jobs.find(Buffer.from(bytes).toString() as JobId);
+      const isOfSection = job?.plan.project === reader.plan.project && sectionOf(job) === section;
+      const key = isOfSection ? resultKeyOf(job) : undefined;
+      if (isOfSection && key !== undefined) runs.push({ job, key });
+      else if (section === sectionOf(reader)) hasLostOwn = true;
     };
-    const runs = await Promise.all(READ_SECTIONS[sectionOf(reader)].map(readSection));
-    return runs.flat().toSorted((a, b) => b.key.readAt - a.key.readAt);
+    await Promise.all(READ_SECTIONS[sectionOf(reader)].map(readSection));
+    return { runs: runs.toSorted((a, b) => b.key.readAt - a.key.readAt), hasLostOwn };
   }
 }
 

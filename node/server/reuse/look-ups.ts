@@ -1,7 +1,7 @@
 import type { Logger } from 'pino';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import { KeyedLock } from '../../../src/async/keyed-lock.ts';
-import { errorMessage } from '../../../src/base/errors.ts';
+import { errorMessage, Fault } from '../../../src/base/errors.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import { type Job, type LookUpJob, waitsForLookUp } from '../../../src/jobs/job.ts';
 import type { Miss, ResultKey } from '../../../src/jobs/reuse.ts';
@@ -26,6 +26,7 @@ export interface LookUpsDependencies {
 /** The number of concurrent look-ups. Their commands share entries of the log. */
 const AT_ONCE = 64;
 const RETRY_MS = 500;
+const FRESH_KEY_WAIT_MS = 30_000;
 /** The number of characters that are kept of the reason why a job has no key. */
 const DETAIL_LENGTH = 1024;
 
@@ -122,7 +123,7 @@ export class LookUps {
     const named = { job: job.id, index: job.index };
     let key: ResultKey;
     try {
-      key = await this.#dependencies.keys.keyOf(job);
+      key = await this.#keyOf(job);
     } catch (error) {
       // Whatever the cause, the job can still run, and its user sees the message.
       const miss = { cause: 'noKey', detail: errorMessage(error).slice(0, DETAIL_LENGTH).toWellFormed() } as const;
@@ -138,6 +139,19 @@ export class LookUps {
     const { source, attempt, log } = found;
     const ranMs = Math.max(0, attempt.endedAt - (attempt.startedAt ?? attempt.endedAt));
     await this.#propose(tenure, { kind: 'reuseResult', ...named, key, source, attempt, log, ranMs });
+  }
+
+  /** A fresh job without a key would leave the old result in place, so it waits a while for a fault to end. */
+  async #keyOf(job: LookUpJob): Promise<ResultKey> {
+    const { keys, sleep } = this.#dependencies;
+    for (let leftMs = job.spec.reuse?.fresh === true ? FRESH_KEY_WAIT_MS : 0; ; leftMs -= RETRY_MS) {
+      try {
+        return await keys.keyOf(job);
+      } catch (error) {
+        if (leftMs <= 0 || !(error instanceof Fault)) throw error;
+        await sleep(RETRY_MS);
+      }
+    }
   }
 
   async #find(job: LookUpJob, key: ResultKey): Promise<SearchOutcome> {

@@ -359,6 +359,19 @@ describe('reuse', needs('sandboxes'), () => {
     expect((await pipeline(path)).ran).toEqual(['kid > fresh', 'kid > young']);
   });
 
+  it("notices a new name of a child's system although its parent names one", async () => {
+    const { pipeline } = await team();
+    const child = (name: string) =>
+      JSON.stringify({ job: { variables: { QUORATE_INPUTS: 'a', QUORATE_REUSE_SYSTEM: name }, script: 'true' } });
+    const kid = { trigger: { include: 'child.yml', strategy: 'depend' } };
+    const config = JSON.stringify({ variables: { QUORATE_REUSE_SYSTEM: 'base' }, kid });
+    const { path, write } = await projectFolder({ '.gitlab-ci.yml': config, 'child.yml': child('gcc-13'), a: '1' });
+    await pipeline(path);
+    expect((await pipeline(path)).ran).toEqual([]);
+    write({ 'child.yml': child('gcc-14') });
+    expect((await pipeline(path)).ran).toEqual(['kid > job']);
+  });
+
   it('lets a job follow its own test run, but no other', needs('curl'), async () => {
     const { pipeline, client, project } = await team();
     const tests = "quorate test --no-history --list 'echo one' -- sh -c 'sleep 5' {test}";
@@ -495,6 +508,19 @@ describe('reuse', needs('sandboxes'), () => {
     const own = await quorate(...args);
     expect(own.stdout).not.toBe(stdout);
     expect((await child()).stdout).toBe(own.stdout);
+  });
+
+  it("does not bring back a protected result when a branch's later run is deleted", async () => {
+    const { client, pipeline } = await team();
+    const config = JSON.stringify({ job: { variables: { QUORATE_INPUTS: 'a' }, script: 'cat a' } });
+    const { path, commit, git } = await projectFolder({ '.gitlab-ci.yml': config, a: '1' });
+    commit();
+    await pipeline(path);
+    git('switch', '--create', 'topic');
+    const { jobs } = await pipeline(path, '--variable', 'QUORATE_REUSE_FRESH=true');
+    await client.jobs.delete(jobs[0]!.id!);
+    expect((await pipeline(path)).ran).toEqual(['job']);
+    expect((await pipeline(path)).ran).toEqual([]);
   });
 
   it('lets a branch use the results of the default branch, but not the other way round', async () => {

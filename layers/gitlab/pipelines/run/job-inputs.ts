@@ -17,10 +17,12 @@ const MAX_AGE = 'QUORATE_REUSE_MAX_AGE';
 /** The `QUORATE_REUSE_MAX_AGE` of the pipelines above a child, which must not replace a stricter one of the child. */
 const PARENT_MAX_AGE = 'QUORATE_REUSE_PARENT_MAX_AGE';
 const SYSTEM = 'QUORATE_REUSE_SYSTEM';
+/** The `QUORATE_REUSE_SYSTEM` of the pipelines above a child, which must not hide a change of the child's. */
+const PARENT_SYSTEM = 'QUORATE_REUSE_PARENT_SYSTEM';
 const FRESH = 'QUORATE_REUSE_FRESH';
 /** The variable with the hashes of `cache:key:files`, which puts those files into the key even if they are not listed. */
 const CACHE_KEYS = 'QUORATE_CACHE_KEYS';
-const SETTINGS: ReadonlySet<string> = new Set([INPUTS, MAX_AGE, PARENT_MAX_AGE, SYSTEM, FRESH]);
+const SETTINGS: ReadonlySet<string> = new Set([INPUTS, MAX_AGE, PARENT_MAX_AGE, SYSTEM, PARENT_SYSTEM, FRESH]);
 
 /** Matches the predefined variables that describe the commit, the pipeline or the user who started it. */
 const OF_EVENT =
@@ -85,6 +87,7 @@ export function declaredInputsOf(
   // A nightly pipeline exists to notice what no key covers. A child pipeline has its parent's variables too.
   const isScheduled = given.predefined.some(({ key, value }) => key === 'CI_PIPELINE_SOURCE' && value === 'schedule');
   const maxAge = maxAgeIn(variables);
+  const system = systemIn(variables);
   const named = entries.map((entry) => VARIABLE_ENTRY.exec(entry)).filter((found) => found !== null);
   const namesWith = (sign: string): string[] => named.flatMap(([, own, name = '']) => (own === sign ? name : []));
   return {
@@ -92,7 +95,7 @@ export function declaredInputsOf(
     only: patternsOf(entries.filter((entry) => !VARIABLE_ENTRY.test(entry))),
     reuse: {
       ...(maxAge !== undefined && { maxAge }),
-      ...(read(SYSTEM) !== '' && { system: read(SYSTEM) }),
+      ...(system !== '' && { system }),
       ...((generation > 0 || isScheduled || parseFresh(read(FRESH))) && { fresh: true }),
     },
     listedVariables: [...namesWith(''), ...defined.map(({ key }) => key)],
@@ -134,7 +137,10 @@ function mayPassFiles({ key, policy }: Cache, variables: Variables): boolean {
  * would replace those of the child's jobs, and so would a laxer setting. A request for newer results applies to all jobs.
  */
 export function withReuseSettings(forwarded: readonly CiVariable[], parent: Variables): readonly CiVariable[] {
-  const others = forwarded.filter(({ key }) => ![INPUTS, FRESH, MAX_AGE, PARENT_MAX_AGE].includes(key));
+  // A private name stays as it is, so that the child's jobs refuse it.
+  const isSystem = ({ key }: CiVariable): boolean => key === SYSTEM || key === PARENT_SYSTEM;
+  const others = forwarded.filter((one) => !SETTINGS.has(one.key) || (isSystem(one) && one.private));
+  const hasSystem = forwarded.some((one) => isSystem(one) && !one.private);
   const maxAge = maxAgeIn(parent);
   // An invalid value is passed on too, so that the child's jobs report it.
   const fresh = parent.expand(`$${FRESH}`).trim();
@@ -142,7 +148,13 @@ export function withReuseSettings(forwarded: readonly CiVariable[], parent: Vari
     ...others,
     ...(NOT_FRESH.test(fresh) ? [] : [{ key: FRESH, value: fresh }]),
     ...(maxAge === undefined ? [] : [{ key: PARENT_MAX_AGE, value: maxAge }]),
+    ...(hasSystem ? [{ key: PARENT_SYSTEM, value: systemIn(parent) }] : []),
   ];
+}
+
+/** Returns one name for a job's own system and that of the pipelines above it, or an empty text if they name none. */
+function systemIn(variables: Variables): string {
+  return [PARENT_SYSTEM, SYSTEM].flatMap((name) => variables.expand(`$${name}`).trim() || []).join(', ');
 }
 
 /**
