@@ -10,11 +10,18 @@ import type { JobSpec } from './spec.ts';
 /** The word with which the reason of an attempt begins if it was killed for its memory. */
 export const OUT_OF_MEMORY = 'outOfMemory';
 
+/**
+ * The label of a job whose size comes from the settings of another system, such as Kubernetes. Such a job fails if any
+ * of its processes is killed for its memory, as it would there.
+ */
+export const DECLARED_SIZE_LABEL = 'quorate.declared-size';
+
 /** The factor by which each retry raises the memory. */
 const GROWTH = 2;
 
-export function ranOutOfMemory({ outcome, reason }: Pick<EndedAttempt | AttemptEnd, 'outcome' | 'reason'>): boolean {
-  return outcome === 'failed' && reason?.startsWith(OUT_OF_MEMORY) === true;
+/** Returns whether a process of an attempt was killed for its memory. The attempt may still have succeeded. */
+export function ranOutOfMemory({ reason }: Pick<EndedAttempt | AttemptEnd, 'reason'>): boolean {
+  return reason?.startsWith(OUT_OF_MEMORY) === true;
 }
 
 /** Returns the memory of the attempt that follows these, or undefined if it gets what the spec says. */

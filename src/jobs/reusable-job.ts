@@ -1,6 +1,7 @@
 import { LIMITS } from '../base/limits.ts';
 import { parseDuration } from '../base/units.ts';
 import type { Job } from './job.ts';
+import { ranOutOfMemory } from './more-memory.ts';
 import { type ResultKey, SYSTEM_LABEL } from './reuse.ts';
 import type { JobSpec } from './spec.ts';
 
@@ -27,7 +28,7 @@ export function isWithinReusableJob({ spec, belowReusableJob }: Job): boolean {
 export function whyNotReusable(job: Job): 'tainted' | 'unsuccessful' | null {
   const { past, reuse } = job;
   if (past.some(({ outcome }) => outcome === 'failed' || outcome === 'timedOut')) return 'unsuccessful';
-  if (endedWithoutVerdict(job)) return 'unsuccessful';
+  if (endedWithoutVerdict(job) || past.some(ranOutOfMemory)) return 'unsuccessful';
   return reuse?.kind === 'miss' && reuse.isTainted === true ? 'tainted' : null;
 }
 

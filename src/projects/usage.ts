@@ -47,7 +47,7 @@ export function usageOfAttempt({ startedAt, endedAt, usage }: EndedAttempt, dema
     requestedCpuSeconds: (demand.cpuMilli / 1000) * seconds,
     usedCpuSeconds: usage === null ? 0 : (usage.cpuUserMs + usage.cpuSystemMs) / 1000,
     requestedMemoryByteSeconds: demand.memoryBytes * seconds,
-    peakMemoryByteSeconds: (usage?.memoryPeakBytes ?? usage?.maxRssBytes ?? 0) * seconds,
+    peakMemoryByteSeconds: Math.max(usage?.memoryPeakBytes ?? 0, usage?.maxRssBytes ?? 0) * seconds,
   };
 }
 

@@ -53,8 +53,10 @@ function decideOutcome(exit: ProcessExit, cause: EndCause | null, { used, outOfM
   const ended = { exitCode: exit.exitCode, signal: exit.signal, usage: combineUsage(exit.usage, used) };
   // A job that the runner has interrupted never succeeds, even if it answers TERM with exit code 0.
   if (cause !== null) return { ...ended, ...cause };
-  if (exit.exitCode === 0) return { ...ended, outcome: 'succeeded', reason: null };
-  return { ...ended, outcome: 'failed', reason: explainFailure(exit, used, outOfMemory) };
+  if (exit.exitCode !== 0) return { ...ended, outcome: 'failed', reason: explainFailure(exit, used, outOfMemory) };
+  // A shell ignores that the first command of a pipe was killed. The cluster decides what such a success is worth.
+  const hasLostProcess = outOfMemory !== null && outOfMemory.processes !== 'joined';
+  return { ...ended, outcome: 'succeeded', reason: hasLostProcess ? describeOutOfMemory(outOfMemory) : null };
 }
 
 function explainFailure(exit: ProcessExit, used: CombinedUsage | null, outOfMemory: OutOfMemory | null): string | null {

@@ -4,6 +4,7 @@ import { exactSize } from '../../base/units.ts';
 import type { AttemptEnd, EndedAttempt, Job } from '../../jobs/job.ts';
 import {
   allowedMemoryOf,
+  DECLARED_SIZE_LABEL,
   grownMemory,
   maxMemoryOf,
   ranOutOfMemory,
@@ -14,19 +15,25 @@ import { demandOverLimit, whyNoMachine } from '../admission/planning.ts';
 import { clusterHas } from '../tables/cluster-level.ts';
 import { type ClusterState, queueSettingsOf } from '../tables/state.ts';
 
+/** The end of a command that has ignored the kill of a subprocess. Clients would take its exit code for a success. */
+const KILLED = { outcome: 'failed', exitCode: null, signal: 'SIGKILL' } as const;
+
 /**
  * Decides whether a job that has run out of memory is retried with more. It is not if it would then wait for ever.
+ * A job that could get more, or has a declared size, fails even if only a subprocess was killed.
  * @returns the end of the attempt, with the memory of the next one, or with the reason why that gets no more
  */
 export function withNextMemory(
   state: ClusterState,
   { spec, plan, past }: Job,
-  end: AttemptEnd,
+  reported: AttemptEnd,
   now: Timestamp,
 ): AttemptEnd & Pick<EndedAttempt, 'nextMemoryBytes'> {
-  if (!ranOutOfMemory(end) || !clusterHas(state, 'memoryRetries')) return end;
+  if (!ranOutOfMemory(reported) || !clusterHas(state, 'memoryRetries')) return reported;
   const maxBytes = maxMemoryOf(spec, queueSettingsOf(state, plan.queue).retryMemoryBytes);
-  if (maxBytes === undefined) return end;
+  const isStrict = maxBytes !== undefined || spec.labels?.[DECLARED_SIZE_LABEL] !== undefined;
+  const end: AttemptEnd = isStrict && reported.outcome === 'succeeded' ? { ...reported, ...KILLED } : reported;
+  if (maxBytes === undefined || end.outcome !== 'failed') return end;
   const without = (why: string): AttemptEnd => ({ ...end, reason: `${end.reason}; it gets no more memory: ${why}` });
   const bytes = allowedMemoryOf(specWithRaisedMemory(spec, past));
   if (bytes === 0) return without('it requests none that could be doubled');

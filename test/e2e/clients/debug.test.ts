@@ -247,6 +247,16 @@ describe("the copy of a pipeline's job", needs('sandboxes'), () => {
     expect((await debug(id, '', '--deploy')).stdout).toContain('deploying');
   });
 
+  it('asks before it repeats a job of a child pipeline whose trigger job deploys', async () => {
+    const release = { environment: 'live', trigger: { include: 'child.yml', strategy: 'depend' } };
+    const child = JSON.stringify({ apply: { script: 'true' } });
+    const { path } = await projectFolder({ '.gitlab-ci.yml': JSON.stringify({ release }), 'child.yml': child });
+    const { stdout } = await runQuorate(['pipeline', 'run', '-C', path, '--cpu', '0.1', '--json'], { env });
+    const { items } = await client.jobs.list({ group: JSON.parse(stdout).pipeline.id });
+    const { id } = items.find(({ spec }) => spec.name === 'release > apply')!;
+    expect(await debug(id, '')).toMatchObject({ code: 2, stderr: expect.stringContaining('deploys to live') });
+  });
+
   it('finds in its service what the failure has left', needs('containers', 'busybox'), async () => {
     const root = join(cluster().folder, 'image');
     mkdirSync(join(root, 'bin'), { recursive: true });

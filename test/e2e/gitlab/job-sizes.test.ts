@@ -31,6 +31,18 @@ it('retries a job with twice the memory, up to its maximum', needs('memoryLimits
   expect((await quorate('project', 'show', 'growing')).stdout).toMatch(/used [\d.]+ of [\d.]+ requested CPU hours/);
 });
 
+it('takes a killed subprocess for a lack of memory if the job can get more', needs('memoryLimits'), async () => {
+  const { client } = await connect();
+  const spec = { command: ['sh', '-c', `(${NEEDS_600_MIB}) | cat`], resources: { cpu: 0.1, memory: '512MiB' } };
+  const attemptsOf = async (some: object) =>
+    (await client.jobs.wait((await client.jobs.submit({ ...spec, ...some })).id)).attempts;
+  expect(await attemptsOf({})).toMatchObject([{ state: 'succeeded', reason: expect.stringMatching(/^outOfMemory/) }]);
+  expect(await attemptsOf({ retry: { maxMemory: '1GiB' } })).toMatchObject([
+    { state: 'failed' },
+    { state: 'succeeded', reason: null },
+  ]);
+});
+
 it('gives the jobs of a pipeline their own sizes once the project asks for that', needs('memoryLimits'), async () => {
   const { client, quorate } = await connect();
   const variables = { KUBERNETES_CPU_REQUEST: '200m', KUBERNETES_MEMORY_LIMIT: '64Mi' };

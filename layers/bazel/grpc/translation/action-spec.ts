@@ -4,6 +4,7 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import { shorten } from '../../../../src/base/text.ts';
 import { type Digest, formatName, isEmptyBlob } from '../../../../src/content/cas/digest.ts';
 import { ACTION_LABEL, BUILD_LABEL } from '../../../../src/jobs/action-labels.ts';
+import { DECLARED_SIZE_LABEL } from '../../../../src/jobs/more-memory.ts';
 import { largeSpecSchema } from '../../../../src/jobs/check-spec.ts';
 import { expectIsolationFits } from '../../../../src/jobs/isolation.ts';
 import { DEFAULT_PRIORITY } from '../../../../src/jobs/plan.ts';
@@ -48,7 +49,7 @@ export interface ActionOptions {
  * @throws Rejection `invalidRequest` for an action that cannot be expressed as a job, `tooLarge`
  */
 export function specOfAction(request: ActionRequest, options: ActionOptions): JobSpec {
-  return specWithProperties(request, propertiesOf(request, options));
+  return specWithProperties(request, options, propertiesOf(request, options));
 }
 
 /**
@@ -57,7 +58,7 @@ export function specOfAction(request: ActionRequest, options: ActionOptions): Jo
  */
 export function secondSpecOfAction(request: ActionRequest, options: ActionOptions): JobSpec | null {
   const properties = withoutNetworkLabel(propertiesOf(request, options));
-  return properties === null ? null : specWithProperties(request, properties);
+  return properties === null ? null : specWithProperties(request, options, properties);
 }
 
 /** Returns whether an action has properties whose meaning depends on `ActionOptions.usesEstimates`. */
@@ -74,7 +75,7 @@ function propertiesOf(request: ActionRequest, { cacheProperties, usesEstimates }
   return (usesEstimates ? withEstimates(written) : written).filter(({ name }) => !cacheProperties.includes(name));
 }
 
-function specWithProperties(request: ActionRequest, properties: readonly Property[]): JobSpec {
+function specWithProperties(request: ActionRequest, options: ActionOptions, properties: readonly Property[]): JobSpec {
   const { action, command, args, inputRoot, instance } = request;
   const workdir = joinInInputRoot('', command.workingDirectory);
   const timeoutMs = timeoutOf(action);
@@ -83,7 +84,7 @@ function specWithProperties(request: ActionRequest, properties: readonly Propert
     command: args,
     name: nameOf(request),
     ...(instance === '' ? {} : { project: instance }),
-    labels: labelsOf(request),
+    labels: { ...labelsOf(request), ...(options.usesEstimates === true && { [DECLARED_SIZE_LABEL]: 'true' }) },
     // The job gets only the action's variables, because others might influence outputs that are cached and shared.
     baseEnv: 'none',
     env: Object.fromEntries(command.environmentVariables.map(({ name, value }) => [name, value])),

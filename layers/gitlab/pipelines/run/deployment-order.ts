@@ -3,6 +3,7 @@ import { SHORT_COMMIT_LENGTH } from '../../../../src/api/wording/describe-reposi
 import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { shorten } from '../../../../src/base/text.ts';
+import { deploymentOf } from '../../../../src/jobs/debug-copy.ts';
 import type { PipelineView } from '../../api/pipeline-view.ts';
 import { ENVIRONMENT_LABELS } from '../../rules/pipelines/deployment.ts';
 import { hashJobPath, hasStarted, type PipelineJobState } from './pipeline-state.ts';
@@ -48,8 +49,8 @@ export class DeploymentOrder {
     const trigger = ancestry
       .slice(0, -1)
       .flatMap((above) => run.submittedJob(above) ?? [])
-      .findLast((above) => isDeployment(above) && environmentOf(above) !== undefined);
-    const environment = planned.environment?.name ?? (trigger && environmentOf(trigger));
+      .findLast((above) => isDeployment(above) && deploymentOf(above.spec) !== undefined);
+    const environment = planned.environment?.name ?? (trigger && deploymentOf(trigger.spec));
     if (environment === undefined) return null;
     // The name of a trigger job stands for the jobs of its child too, until one of these is retried again.
     const isByName = (named: JobPath): boolean => {
@@ -78,7 +79,7 @@ export class DeploymentOrder {
 
   /** Cancels a submitted job if it could run after a newer deployment, and the older ones that could run after it. */
   async withdrawOvertaken(own: JobView): Promise<void> {
-    if (!isDeployment(own)) return;
+    if (isPlaceholder(own)) return;
     for (const { isNewer, job } of await this.#findOthers()) {
       if (isNewer && canRunAfter(own, job)) return await this.#run.cancelJob(own.id);
       if (!isNewer && isPostponedBeyond(job, own)) await this.#run.cancelJob(job.id);
@@ -123,12 +124,11 @@ function postponedUntil({ waitsFor }: JobView): number {
   return waitsFor !== null && 'until' in waitsFor ? Date.parse(waitsFor.until) : 0;
 }
 
-function environmentOf({ spec }: JobView): string | undefined {
-  return spec.labels?.[ENVIRONMENT_LABELS.name];
+function isDeployment(job: JobView): boolean {
+  return job.parent === null && !isPlaceholder(job) && job.spec.labels?.[ENVIRONMENT_LABELS.action] === undefined;
 }
 
-function isDeployment({ parent, spec: { labels = {}, commandLine } }: JobView): boolean {
-  // The placeholder of a job that cannot start has neither a script nor a child.
-  const isReal = commandLine === true || labels[PIPELINE_LABELS.child] !== undefined;
-  return parent === null && isReal && labels[ENVIRONMENT_LABELS.action] === undefined;
+/** The placeholder of a job that cannot start has neither a script nor a child. */
+function isPlaceholder({ spec: { labels = {}, commandLine } }: JobView): boolean {
+  return commandLine !== true && labels[PIPELINE_LABELS.child] === undefined;
 }

@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import { PROTECTED_SUFFIX } from '../../../../src/content/content-name.ts';
 import { PROTECTED_LABEL } from '../../../../src/jobs/caches.ts';
+import { DECLARED_SIZE_LABEL } from '../../../../src/jobs/more-memory.ts';
 import { REF_NAME_LABEL } from '../../../../src/jobs/listed-checkout.ts';
 import { LOCAL_CHANGES_LABEL } from '../../../../src/jobs/ref-trust.ts';
 import type { JobInputs, JobSpec } from '../../../../src/api/fields/job-spec.ts';
@@ -14,7 +15,7 @@ import { REGISTRY_ADDRESS_FILE } from '../../rules/job/cluster-registry.ts';
 import { declaredSizeOf, SIZE_VARIABLE, type SizeLookup } from '../../rules/job/declared-size.ts';
 import { variablesOfScript } from '../../rules/job/runner-variables.ts';
 import { type GivenVariables, slugOf, type CiVariable, Variables } from '../../rules/job/variables.ts';
-import { ENVIRONMENT_LABELS } from '../../rules/pipelines/deployment.ts';
+import { ENVIRONMENT_LABELS, INHERITED_ACTION } from '../../rules/pipelines/deployment.ts';
 import { translateJob } from '../../rules/translate-job.ts';
 import type { PlannedJob, ScriptJob } from '../plan/plan.ts';
 import { withCredentials, withRegistryLogin } from '../variables/registry-variables.ts';
@@ -52,6 +53,8 @@ export interface PipelineJobStart<Job extends PlannedJob = PlannedJob> {
   readonly generation?: number;
   /** Whether the job's project lets it declare its size. */
   readonly usesDeclaredSize?: boolean;
+  /** The environment of the trigger job above it, if that has one. */
+  readonly environmentAbove?: string | undefined;
 }
 
 /** The choices with which a job is submitted. They are relaxed when the cluster refuses the job. */
@@ -117,9 +120,11 @@ export function scriptSpec(start: PipelineJobStart<ScriptJob>, placement: Submis
     commandLine: true,
     ...(access === 'project' && { access }),
     labels: {
+      ...inheritedLabels(start),
       ...common.labels,
       ...(hasProtectedRef(start) && { [PROTECTED_LABEL]: 'true' }),
       ...(declared !== null && refLabelOf(variables)),
+      ...(start.usesDeclaredSize === true && { [DECLARED_SIZE_LABEL]: 'true' }),
     },
     dependsOn: artifactsFrom.map((id) => ({ job: id, on: 'finished' })),
     inputs: {
@@ -268,7 +273,7 @@ export function triggerSpec(start: PipelineJobStart, child: string): JobSpec {
   return {
     ...common,
     command,
-    labels: { ...common.labels, [PIPELINE_LABELS.child]: child },
+    labels: { ...inheritedLabels(start), ...common.labels, [PIPELINE_LABELS.child]: child },
     timeout: PIPELINE_RETENTION,
   };
 }
@@ -317,6 +322,12 @@ function environmentLabels({ environment }: PlannedJob): JobSpec['labels'] {
     [ENVIRONMENT_LABELS.name]: shorten(name),
     ...(action !== 'start' && { [ENVIRONMENT_LABELS.action]: action }),
   };
+}
+
+/** Marks a step of the deployment of a trigger job, so that neither `debug` nor a queue repeats it without a request. */
+function inheritedLabels({ job, environmentAbove }: PipelineJobStart): JobSpec['labels'] {
+  if (environmentAbove === undefined || job.environment !== null) return {};
+  return { [ENVIRONMENT_LABELS.name]: environmentAbove, [ENVIRONMENT_LABELS.action]: INHERITED_ACTION };
 }
 
 function waitingFields(

@@ -4,6 +4,7 @@ import { assert, Rejection } from '../../../../src/base/errors.ts';
 import { FEATURES, levelHas } from '../../../../src/base/features.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
 import { parseName } from '../../../../src/content/cas/digest.ts';
+import { deploymentOf } from '../../../../src/jobs/debug-copy.ts';
 import { isolationLabel } from '../../../../src/jobs/isolation.ts';
 import { FOLDERS } from '../../rules/job/ci-job.ts';
 import { Variables, type CiVariable } from '../../rules/job/variables.ts';
@@ -85,7 +86,9 @@ export class JobStarter {
     const given = { ...stored, pipeline: [...stored.pipeline, ...manual] };
     const { record, group } = this.#run;
     const pipelineUrl = record.clusterUrl && `${record.clusterUrl}/ui/pipelines/${group.id}`;
-    const common = { run: record, job, path, generation, given, pipelineUrl };
+    const trigger = path.length > 1 ? this.#run.submittedJob(path.slice(0, -1)) : null;
+    const environmentAbove = trigger === null ? undefined : deploymentOf(trigger.spec);
+    const common = { run: record, job, path, generation, given, pipelineUrl, environmentAbove };
     try {
       await DeploymentOrder.of(this.#run, { planned: job, path, generation })?.expectLatest();
       const named = new Map(pipeline.jobs.map((state) => [state.planned.name, state]));

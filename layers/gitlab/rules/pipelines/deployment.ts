@@ -6,6 +6,9 @@ import type { Pipeline } from './pipeline.ts';
 /** The labels of a job with an environment. The action is absent if it is `start`. */
 export const ENVIRONMENT_LABELS = { name: ENVIRONMENT_LABEL, action: 'environment.action' } as const;
 
+/** The action of a job that has only the environment of a trigger job above it. */
+export const INHERITED_ACTION = 'inherited';
+
 /** The last job that has deployed to an environment and has succeeded. */
 export interface Deployment extends Pick<Pipeline, 'project' | 'repository' | 'ref' | 'commit' | 'localChanges'> {
   readonly environment: string;

@@ -70,6 +70,16 @@ it.each([
   expect(exhaust(replica)).toEqual(requests);
 });
 
+it.each([
+  [{}, { state: 'succeeded' }],
+  [{ labels: { 'quorate.declared-size': 'true' } }, { state: 'failed', past: [{ exitCode: null, signal: 'SIGKILL' }] }],
+  [{ retry: { maxMemory: '1GiB' } }, { state: 'queued', past: [{ nextMemoryBytes: 512 * MIB }] }],
+])('a job with %j that exits with 0 after a subprocess ran out of memory becomes %j', (spec, job) => {
+  const replica = withJob(spec);
+  replica.system(assign(1, 1), ended(1, 1, { ...KILLED, outcome: 'succeeded', exitCode: 0 }));
+  expect(replica.job(1)).toMatchObject(job);
+});
+
 it("a queue's maximum repeats no deployment", () => {
   const replica = withJob({ labels: { environment: 'production' } });
   replica.local(setQueue('default', { retryMemoryBytes: 1024 * MIB }));

@@ -7,6 +7,7 @@ import { isFinalView, type JobView } from '../../../../../src/api/views/views.ts
 import { SharedTasks } from '../../../../../src/async/shared-tasks.ts';
 import { Fault, Rejection } from '../../../../../src/base/errors.ts';
 import type { JobId } from '../../../../../src/base/ids.ts';
+import { ranOutOfMemory } from '../../../../../src/jobs/more-memory.ts';
 import type { Digest } from '../../../../../src/content/cas/digest.ts';
 import { isFinalState, type JobState } from '../../../../../src/jobs/job.ts';
 import { DEFAULT_NAME } from '../../../../../src/jobs/plan.ts';
@@ -223,8 +224,8 @@ export class Executions {
       const action = known ?? (await readAction(store, actionOfJob(job)));
       const response = await buildResponse(this.#dependencies, action, job);
       const { result, message } = response;
-      // A success comes with a message only when its output was truncated.
-      const isComplete = job.state === 'succeeded' && message === '';
+      // A success comes with a message only when its output was truncated. A killed subprocess can truncate files.
+      const isComplete = job.state === 'succeeded' && message === '' && !ranOutOfMemory(job);
       // Anyone can submit a job with the labels of an action, and have it do something else. So only the results of
       // jobs that were submitted through `share` are cached.
       const isGenuine = job.isShared === true;
