@@ -220,6 +220,8 @@ export const LIMITS = {
   repositoryEvents: 500,
   /** Such events that are kept while their statuses cannot be posted. */
   repositoryUnreported: 5000,
+  /** How long `quorate repo run` waits for the cluster to read the forge. */
+  repositoryRunWaitMs: 600_000,
   /** The variables of a manual run of a repository, in characters of JSON. */
   repositoryVariablesLength: 16 * 1024,
   /** Patterns for the protected tags of a repository. */

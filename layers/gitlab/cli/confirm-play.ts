@@ -28,7 +28,8 @@ export async function warnIfOutdated(
   { client, group }: StoredRun,
   jobs: readonly PipelineJobState[],
 ): Promise<void> {
-  if (jobs.every(({ planned }) => planned.environment?.action !== 'start')) return;
+  // The child of a trigger job is not known before it runs, and may deploy.
+  if (!jobs.some(({ planned }) => planned.environment?.action === 'start' || planned.kind === 'trigger')) return;
   // The warning is only advice, and older nodes cannot give it.
   const { outdatedBy } = await client.pipelines.jobs(group.id, { limit: 1 }).catch(() => ({ outdatedBy: undefined }));
   if (outdatedBy !== undefined)

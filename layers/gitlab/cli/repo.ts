@@ -12,20 +12,18 @@ import {
 } from '../../../node/cli/index.ts';
 import { retryRequest } from '../../../node/client/retry-request.ts';
 import { UsageError } from '../../../node/client/usage-error.ts';
-import { sleep } from '../../../src/async/sleep.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import type { RepositoryEventView, RepositoryView } from '../api/repository-view.ts';
 import { JobStarter } from '../pipelines/run/job-starter.ts';
 import { recordedSourcesOf } from '../pipelines/run/recorded-sources.ts';
 import { StoredRun } from '../pipelines/run/stored-run.ts';
 import { describeEventState, describeEventSubject } from '../../../src/api/wording/describe-repository-event.ts';
+import { awaitEvent } from './await-event.ts';
 import { connectRepository } from './connect-repository.ts';
 import { follow, ignoringHangups } from './follow.ts';
 import { prepareEvent } from './prepare-event.ts';
 import { parseVariables } from './read-settings.ts';
 import type { REPO } from './repo-commands.ts';
-
-const POLL_MS = 250;
 
 export const repo: Action<typeof REPO> = {
   connect: (context, { address }, options) => connectRepository(context, address, options),
@@ -128,11 +126,12 @@ async function runRef(
   const repository = await findRepository(client, name, options.project);
   const body = { id: randomUUID(), ref: ref.startsWith('refs/') ? ref : `refs/heads/${ref}`, variables };
   const params = { id: repository.id };
-  let event = await client.call('POST /v1/repositories/:id/events', { params, body, repeat: 'always' });
+  const received = await client.call('POST /v1/repositories/:id/events', { params, body, repeat: 'always' });
   if (repository.problem !== null) await context.print({ note: plain(`quorate: warning: ${repository.problem}`) });
-  while (event.state === 'received' || event.state === 'preparing') {
-    await sleep(POLL_MS);
-    event = await retryRequest(() => client.call('GET /v1/repository-events/:id', { params: { id: body.id } }));
+  const event = await awaitEvent(client, received);
+  if (event.state === 'received') {
+    const note = 'quorate: the forge could not be read in time (repositoryRunWaitMs); the pipeline starts once it can';
+    return { value: { pipeline: null, event }, note, exitCode: EXIT.failed };
   }
   const { pipeline } = event;
   if (pipeline === null)

@@ -103,7 +103,7 @@ describe('a repository of Gitea', { ...needs('gitea', 'sandboxes'), timeout: 240
     expect((await repo.quorate(['pipeline', 'play', 'release > gate', older])).stdout).toContain(
       'has begun or waits to deploy',
     );
-    await repo.quorate(['pipeline', 'retry', 'release', older]);
+    expect((await repo.quorate(['pipeline', 'retry', 'release', older])).stderr).toContain('is outdated');
     expect((await repo.quorate(['pipeline', 'play', 'release > gate', older])).stdout).toContain('| deployed');
   });
 

@@ -1,0 +1,24 @@
+import { retryRequest } from '../../../node/client/retry-request.ts';
+import { sleep } from '../../../src/async/sleep.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
+import type { QuorateClient } from '../../../src/client/client.ts';
+import type { RepositoryEventView } from '../api/repository-view.ts';
+
+const POLL_MS = 250;
+
+/**
+ * Waits until an event has its pipeline or has ended. It returns one that is still `received` if the forge cannot be
+ * read for too long, because a schedule would otherwise skip its later runs without ever failing.
+ */
+export async function awaitEvent(
+  client: Pick<QuorateClient, 'call'>,
+  first: RepositoryEventView,
+): Promise<RepositoryEventView> {
+  const giveUpAt = performance.now() + LIMITS.repositoryRunWaitMs;
+  let event = first;
+  while (event.state === 'preparing' || (event.state === 'received' && performance.now() < giveUpAt)) {
+    await sleep(POLL_MS);
+    event = await retryRequest(() => client.call('GET /v1/repository-events/:id', { params: { id: first.id } }));
+  }
+  return event;
+}
