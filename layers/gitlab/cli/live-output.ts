@@ -89,8 +89,10 @@ export class LivePipelineOutput implements Disposable {
 
   async #showAttempt(job: PipelineJobState, { id, attempts }: JobView, attempt: number): Promise<void> {
     const previous = attempts[attempt - 2];
-    if (previous !== undefined)
-      await this.#write(job, [`attempt ${attempt}; the previous one ended as ${previous.state}`]);
+    if (previous !== undefined) {
+      const why = previous.reason === null ? '' : `: ${plain(previous.reason)}`;
+      await this.#write(job, [`attempt ${attempt}; the previous one ended as ${previous.state}${why}`]);
+    }
     try {
       const log = this.#client.jobs.logs(id, { attempt, follow: true, signal: this.#stop.signal });
       for await (const lines of logLines(log))

@@ -3,6 +3,7 @@ import { attemptLimits } from '../../../src/jobs/attempt-limits.ts';
 import type { Isolation } from '../../../src/jobs/isolation.ts';
 import type { LiveJob } from '../../../src/jobs/job.ts';
 import { specWithRaisedMemory } from '../../../src/jobs/more-memory.ts';
+import { scheduleVariables } from '../../../src/jobs/schedule-variables.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import {
   ANDROID_KIND,
@@ -113,13 +114,6 @@ function clusterVariables(secrets: Secrets, job: LiveJob): Readonly<Record<strin
 /** Whether an attempt can start without inputs, caches, an image or the command line being prepared for it. */
 export function needsNoFiles({ inputs, caches, image, commandLine }: JobSpec): boolean {
   return inputs === undefined && caches === undefined && image === undefined && commandLine !== true;
-}
-
-/** Returns the environment variables that describe the schedule that submitted the job. */
-function scheduleVariables({ schedule }: LiveJob): Readonly<Record<string, string>> {
-  if (schedule === undefined) return {};
-  const { name, due } = schedule;
-  return { QUORATE_SCHEDULE: name, ...(due === null ? {} : { QUORATE_SCHEDULE_DUE: new Date(due).toISOString() }) };
 }
 
 /** Returns the variable TRACEPARENT, unless the job sets that itself. */

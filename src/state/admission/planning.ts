@@ -4,6 +4,7 @@ import { LIMITS } from '../../base/limits.ts';
 import { isRefusal, type Refusal, refuse } from '../../base/refusal.ts';
 import type { Timestamp } from '../../base/time.ts';
 import { ownCopy } from '../../base/own-copy.ts';
+import { exactSize } from '../../base/units.ts';
 import { isolationOf } from '../../jobs/isolation.ts';
 import type { Job } from '../../jobs/job.ts';
 import { DEFAULT_NAME, type JobPlan, planOf, sharePlan } from '../../jobs/plan.ts';
@@ -198,6 +199,10 @@ export function demandOverLimit(state: ClusterState, { queue, project, demand }:
     const found = limitInTheWay(NO_USE, { ...limits, running: null }, demand, 'requested');
     if (found === null || found.limit === 'running') return null;
     const { field, what, perUnit } = UNITS[found.limit];
+    if (found.limit === 'memoryBytes' && clusterHas(state, 'sizesInRefusals')) {
+      const sizes = `${exactSize(found.wanted)} of memory, and ${whose} may use at most ${exactSize(found.most)}`;
+      return { message: `the job requests ${sizes}`, field };
+    }
     const wanted = found.wanted / perUnit;
     const most = found.most / perUnit;
     return { message: `the job requests ${wanted} ${what}, and ${whose} may use at most ${most}`, field };

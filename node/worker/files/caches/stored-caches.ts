@@ -187,7 +187,7 @@ export class StoredCaches {
       const root = kept === null ? null : await this.#openFolders().find(parseName(kept.rootDigest), segments);
       // An empty folder is refused, because it would replace what earlier jobs have stored.
       if (kept === null || root === null || isEmptyBlob(root))
-        throw new Rejection('notFound', `${cache.path} is not a folder with files`);
+        throw new Rejection('notFound', 'the job has left no files in it');
       return { root, bytes: kept.bytes };
     } finally {
       if (outputs !== null) await rm(outputs, { recursive: true, force: true });

@@ -246,7 +246,7 @@ describe('a job runs without a cache', () => {
       if (what === 'a file') await writeFile(join(work, 'deps'), '');
       if (what === 'a link') await symlink('real', join(work, 'deps'));
       const problem = await caches.store(jobWith([{ key: 'k', path: 'deps' }]), work, 'succeeded');
-      expect(problem).toBe('the cache k was not stored: deps is not a folder with files');
+      expect(problem).toBe('the cache k was not stored: the job has left no files in it');
       expect(names()).toEqual([]);
       expect(logged()).toContain('could not be stored');
     },

@@ -7,6 +7,7 @@ import { quote, shorten } from '../../../../../src/base/text.ts';
 import { DEBUG_LABEL, EXEC_LABEL, SUPPORTS_DEBUGGING } from '../../../../../src/jobs/debug-copy.ts';
 import type { FinalJob } from '../../../../../src/jobs/job.ts';
 import { specWithRaisedMemory } from '../../../../../src/jobs/more-memory.ts';
+import { scheduleVariables } from '../../../../../src/jobs/schedule-variables.ts';
 import type { JobSpec } from '../../../../../src/jobs/spec.ts';
 import { requireOfWorkers } from '../../../../../src/jobs/worker-level.ts';
 import { LIFETIME_MARGIN_MS } from '../../../../../src/matching/pool-fit.ts';
@@ -88,6 +89,7 @@ export function debugCopyOf(original: FinalJob, id: JobId, lifetimeMs = Infinity
     ...Object.fromEntries(Object.entries(spec).filter(([field]) => FIELDS[field as keyof JobSpec] === 'kept')),
     ...(image !== undefined && { image: reservationJobImage(image) }),
     command: [shellOf(spec), '-c', [nameJob(id), FIND_PROGRAMS, reservationJobScript(KEEP_INPUT)].join('\n')],
+    ...(original.schedule && spec.baseEnv !== 'none' && { env: { ...spec.env, ...scheduleVariables(original) } }),
     name: shorten(`debug ${spec.name ?? original.id}`),
     ...(hasSteps(spec) && { stdin: `quorate_copy=true\n${spec.stdin}` }),
     labels: { [DEBUG_LABEL]: original.id },

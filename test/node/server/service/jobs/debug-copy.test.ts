@@ -33,3 +33,12 @@ it('a copy avoids older workers by its spec, because older members derive nothin
   expect(isDebugCopy(labelled)).toBe(true);
   expect(planOf(labelled).constraints).toEqual([]);
 });
+
+it("the copy of a schedule's job has the variables of the schedule", () => {
+  const spec = { command: ['false'], env: { MODE: 'full' } };
+  const original = { id: jobId(1), spec, plan: planOf(spec), past: [], schedule: { name: 'nightly', due: null } };
+  expect(debugCopyOf(original as unknown as FinalJob, jobId(2)).env).toEqual({
+    MODE: 'full',
+    QUORATE_SCHEDULE: 'nightly',
+  });
+});
