@@ -1,4 +1,4 @@
-import { newId } from '../../../node/platform/new-id.ts';
+import { idInLogOrder, newId } from '../../../node/platform/new-id.ts';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import type { JobView } from '../../../src/api/views/views.ts';
 import { assert, Rejection } from '../../../src/base/errors.ts';
@@ -167,6 +167,7 @@ export class EventIntake {
     const { project, url, clusterUrl, settings } = repository;
     const others = trust === 'fork' ? [repository] : this.#tables.repositories.by.project.of(project).from();
     const isOfPush = isOfForge(event) && parseRef(event.ref).kind !== 'pullRequest';
+    const { replica } = this.#context;
     const none = '0'.repeat(position.commit.length);
     const previous = (last === position.commit ? before : last) ?? none;
     const preparation: Preparation = {
@@ -194,7 +195,7 @@ export class EventIntake {
       position,
       before,
       trust,
-      job: newId() as JobId,
+      job: idInLogOrder(replica.state.cluster?.clock ?? 0, replica.applier.applied) as JobId,
       spec: preparationSpec(repository, preparation),
     };
   }

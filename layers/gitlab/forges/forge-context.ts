@@ -5,7 +5,9 @@ import type { ForgeAccess } from './forge-access.ts';
 
 /** The parts of its member that the work with forges uses. */
 export interface ForgeContext {
-  readonly replica: Pick<Replica, 'isLeader' | 'state' | 'propose' | 'barrier'>;
+  readonly replica: Pick<Replica, 'isLeader' | 'state' | 'propose' | 'barrier'> & {
+    readonly applier: { readonly applied: number };
+  };
   readonly core: Pick<CoreServices, 'jobs' | 'logs' | 'state'>;
   readonly sealer: Pick<SecretSealer, 'seal' | 'open'>;
   readonly logger: Logger;

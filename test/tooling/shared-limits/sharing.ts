@@ -77,7 +77,7 @@ const SEPARATE = [
   'repositoryRefs', 'repositoryBacklog', 'repositoryEvents', 'repositoryVariablesLength', 'protectedTags', 'forgeNewTags',
   'forgeDeliveryBytes', 'forgeDeliveriesPerMinute', 'forgeAnswerBytes', 'forgeFetchBytes', 'forgeJobStatuses',
   'repositoryUnreported', 'forgeSecretLength', 'deployments', 'alerts', 'unsentNotifications',
-  'pipelineRoomWaitMs', 'pipelineSettingsWaitMs',
+  'pipelineRoomWaitMs', 'repositoryRunWaitMs', 'pipelineSettingsWaitMs',
   'pipelineRecordBytes', 'pipelineTtlMs', 'tests', 'testRuns', 'testWorkers', 'testDeviceTurnMs', 'testSilenceMs', 'testOutputLength', 'testResultBytes', 'testFinalCheckBytes', 'testReusedBytes',
   'testScannedBytes', 'testRunTtlMs', 'testRunSilenceMs', 'testRunTextLength', 'testRunReports', 'testRunChunkBytes',
   'testRemarksLength', 'testRunCaseEntries', 'testJunitBytes', 'testJunitCases',

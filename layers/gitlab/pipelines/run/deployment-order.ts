@@ -95,7 +95,7 @@ export class DeploymentOrder {
     const label = [`${ENVIRONMENT_LABELS.name}=${shorten(environment)}`];
     const found: OtherDeployment[] = [];
     for (const { id, event, commit, status, job: preparation } of (await client.pipelines.list(query)).items) {
-      // The id of the job that prepares an event begins with the time at which the cluster has read the ref.
+      // The ids of the jobs that prepare events are in the order in which the cluster has read the ref.
       const isNewer = (preparation ?? '') > (own.job ?? '');
       if (event === undefined || commit === own.commit || (!isNewer && status !== 'running')) continue;
       for await (const job of client.jobs.all({ group: id, label }))
