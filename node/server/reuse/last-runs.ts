@@ -19,11 +19,11 @@ export interface KeyedRun {
   readonly key: ResultKey;
 }
 
-interface Entries {
-  /** The latest run comes first. */
-  readonly runs: readonly KeyedRun[];
-  /** Whether the entry of the reader's own section names a job that is gone, or that no longer has a key. */
-  readonly hasLostOwn: boolean;
+interface Entry {
+  /** The `readAt` of the run's key, by which entries of different sections are ordered. */
+  readonly readAt: number;
+  /** Null if the job was deleted or retried, or is not known for certain. */
+  readonly run: KeyedRun | null;
 }
 
 /**
@@ -40,20 +40,21 @@ export class LastRuns {
   }
 
   /**
-   * Returns the last run with this key in each section that the job may read, the latest first. Unlike in the build
-   * cache, a protected run is not preferred, because a branch could then never replace it with a fresh one.
+   * Returns the last run with this key in the sections that the job may read. Unlike in the build cache, a protected
+   * run is not preferred, because a branch could then never replace it with a fresh one.
    *
-   * It returns none if the last run of the job's own section was deleted or retried, because that may have failed.
+   * If that run is gone or cannot be trusted, there is none. An earlier one does not count, because the last may have
+   * failed.
    */
-  async withKey(job: Job, key: ResultKey): Promise<readonly KeyedRun[]> {
-    const { runs, hasLostOwn } = await this.#read(job, ['key', key.hash]);
-    if (hasLostOwn) return [];
-    return runs.filter((run) => run.key.hash === key.hash && trustsCachesOf(job, run.job) && trustsRefOf(job, run.job));
+  async withKey(job: Job, key: ResultKey): Promise<KeyedRun | null> {
+    const [last] = await this.#read(job, ['key', key.hash]);
+    const run = last?.run ?? null;
+    return run?.key.hash === key.hash && trustsCachesOf(job, run.job) && trustsRefOf(job, run.job) ? run : null;
   }
 
   /** Returns the last run with the job's name in each section that the job may read, the latest first. */
   async withName(job: Job): Promise<readonly KeyedRun[]> {
-    return (await this.#read(job, nameOf(job))).runs;
+    return (await this.#read(job, nameOf(job))).flatMap(({ run }) => run ?? []);
   }
 
   /**
@@ -62,24 +63,27 @@ export class LastRuns {
    */
   async record(job: Job, key: ResultKey): Promise<void> {
     const entries = [['key', key.hash], nameOf(job)].map((subject) => entryName(job, sectionOf(job), subject));
-    await Promise.all(entries.map((name) => this.#dependencies.store.put(name, Buffer.from(job.id))));
+    const value = Buffer.from(`${job.id} ${key.readAt}`);
+    await Promise.all(entries.map((name) => this.#dependencies.store.put(name, value)));
   }
 
-  async #read(reader: Job, subject: readonly string[]): Promise<Entries> {
+  /** Returns the entries of the sections that a job may read, the latest first. */
+  async #read(reader: Job, subject: readonly string[]): Promise<readonly Entry[]> {
     const { store, jobs } = this.#dependencies;
-    const runs: KeyedRun[] = [];
-    let hasLostOwn = false;
-    const readSection = async (section: CacheSection): Promise<void> => {
-      const bytes = await store.get(entryName(reader, section, subject));
-      if (bytes === null) return;
-      const job = await jobs.find(Buffer.from(bytes).toString() as JobId);
+    const readSection = async (section: CacheSection): Promise<readonly Entry[]> => {
+      const name = entryName(reader, section, subject);
+      if ((await store.get(name, 'any')) === null) return [];
+      const bytes = await store.get(name);
+      // The members do not agree on the entry, as during a restart. It may be the latest.
+      if (bytes === null) return [{ readAt: Number.MAX_SAFE_INTEGER, run: null }];
+      const [id, readAt] = Buffer.from(bytes).toString().split(' ');
+      const job = await jobs.find(id as JobId);
       const isOfSection = job?.plan.project === reader.plan.project && sectionOf(job) === section;
       const key = isOfSection ? resultKeyOf(job) : undefined;
-      if (isOfSection && key !== undefined) runs.push({ job, key });
-      else if (section === sectionOf(reader)) hasLostOwn = true;
+      return [{ readAt: Number(readAt), run: isOfSection && key !== undefined ? { job, key } : null }];
     };
-    await Promise.all(READ_SECTIONS[sectionOf(reader)].map(readSection));
-    return { runs: runs.toSorted((a, b) => b.key.readAt - a.key.readAt), hasLostOwn };
+    const entries = await Promise.all(READ_SECTIONS[sectionOf(reader)].map(readSection));
+    return entries.flat().toSorted((a, b) => b.readAt - a.readAt);
   }
 }
 

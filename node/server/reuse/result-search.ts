@@ -60,7 +60,7 @@ export class ResultSearch {
    */
   async find(job: Job, key: ResultKey): Promise<SearchOutcome> {
     if (job.spec.reuse?.fresh === true) return { kind: 'miss', miss: { cause: 'fresh' } };
-    const earlier = (await this.#dependencies.runs.withKey(job, key))[0]?.job;
+    const earlier = (await this.#dependencies.runs.withKey(job, key))?.job;
     if (earlier === undefined) return { kind: 'miss', miss: { cause: 'new' } };
     const found = whyNotReusable(earlier) ?? (await this.#judge(job, earlier));
     return typeof found === 'string' ? { kind: 'miss', miss: { cause: found, earlier: earlier.id } } : found;

@@ -370,6 +370,16 @@ describe('reuse', needs('sandboxes'), () => {
     expect((await pipeline(path)).ran).toEqual([]);
     write({ 'child.yml': child('gcc-14') });
     expect((await pipeline(path)).ran).toEqual(['kid > job']);
+    expect((await pipeline(path, '--variable', 'QUORATE_REUSE_SYSTEM=other')).ran).toEqual(['kid > job']);
+  });
+
+  it('runs the jobs below a trigger job with an environment', async () => {
+    const { pipeline } = await team();
+    const child = JSON.stringify({ job: { variables: { QUORATE_INPUTS: 'a' }, script: 'true' } });
+    const kid = { environment: 'live', trigger: { include: 'child.yml', strategy: 'depend' } };
+    const { path } = await projectFolder({ '.gitlab-ci.yml': JSON.stringify({ kid }), 'child.yml': child, a: '1' });
+    await pipeline(path);
+    expect((await pipeline(path)).ran).toEqual(['kid > job']);
   });
 
   it('lets a job follow its own test run, but no other', needs('curl'), async () => {
@@ -510,7 +520,7 @@ describe('reuse', needs('sandboxes'), () => {
     expect((await child()).stdout).toBe(own.stdout);
   });
 
-  it("does not bring back a protected result when a branch's later run is deleted", async () => {
+  it('does not bring back a result of the other section when a later run is deleted', async () => {
     const { client, pipeline } = await team();
     const config = JSON.stringify({ job: { variables: { QUORATE_INPUTS: 'a' }, script: 'cat a' } });
     const { path, commit, git } = await projectFolder({ '.gitlab-ci.yml': config, a: '1' });
@@ -521,6 +531,12 @@ describe('reuse', needs('sandboxes'), () => {
     await client.jobs.delete(jobs[0]!.id!);
     expect((await pipeline(path)).ran).toEqual(['job']);
     expect((await pipeline(path)).ran).toEqual([]);
+
+    git('switch', 'main');
+    const ofMain = await pipeline(path, '--variable', 'QUORATE_REUSE_FRESH=true');
+    await client.jobs.delete(ofMain.jobs[0]!.id!);
+    git('switch', 'topic');
+    expect((await pipeline(path)).ran).toEqual(['job']);
   });
 
   it('lets a branch use the results of the default branch, but not the other way round', async () => {

@@ -17,7 +17,7 @@ const MAX_AGE = 'QUORATE_REUSE_MAX_AGE';
 /** The `QUORATE_REUSE_MAX_AGE` of the pipelines above a child, which must not replace a stricter one of the child. */
 const PARENT_MAX_AGE = 'QUORATE_REUSE_PARENT_MAX_AGE';
 const SYSTEM = 'QUORATE_REUSE_SYSTEM';
-/** The `QUORATE_REUSE_SYSTEM` of the pipelines above a child, which must not hide a change of the child's. */
+/** The `QUORATE_REUSE_SYSTEM` of the pipelines above a child, which only adds to a name of the child's. */
 const PARENT_SYSTEM = 'QUORATE_REUSE_PARENT_SYSTEM';
 const FRESH = 'QUORATE_REUSE_FRESH';
 /** The variable with the hashes of `cache:key:files`, which puts those files into the key even if they are not listed. */
@@ -62,6 +62,8 @@ interface DueJob {
   readonly earlierSecrets?: ReadonlySet<string>;
   /** How often a user has retried the job. */
   readonly generation?: number;
+  /** The environment of the trigger job above it, if that has one. */
+  readonly environmentAbove?: string | undefined;
 }
 
 /**
@@ -87,7 +89,6 @@ export function declaredInputsOf(
   // A nightly pipeline exists to notice what no key covers. A child pipeline has its parent's variables too.
   const isScheduled = given.predefined.some(({ key, value }) => key === 'CI_PIPELINE_SOURCE' && value === 'schedule');
   const maxAge = maxAgeIn(variables);
-  const system = systemIn(variables);
   const named = entries.map((entry) => VARIABLE_ENTRY.exec(entry)).filter((found) => found !== null);
   const namesWith = (sign: string): string[] => named.flatMap(([, own, name = '']) => (own === sign ? name : []));
   return {
@@ -95,7 +96,7 @@ export function declaredInputsOf(
     only: patternsOf(entries.filter((entry) => !VARIABLE_ENTRY.test(entry))),
     reuse: {
       ...(maxAge !== undefined && { maxAge }),
-      ...(system !== '' && { system }),
+      ...(read(SYSTEM) !== '' && { system: systemsIn(variables) }),
       ...((generation > 0 || isScheduled || parseFresh(read(FRESH))) && { fresh: true }),
     },
     listedVariables: [...namesWith(''), ...defined.map(({ key }) => key)],
@@ -104,10 +105,11 @@ export function declaredInputsOf(
 }
 
 /** Returns why a job must run with all files although it lists its inputs, or null if it need not. */
-function whyMustRun({ job, artifactsFrom, producers }: DueJob, variables: Variables): string | null {
+function whyMustRun({ job, artifactsFrom, producers, environmentAbove }: DueJob, variables: Variables): string | null {
   if (job.environment !== null || job.when === 'manual' || Object.keys(job.idTokens).length > 0)
     return 'it is manual, or has an environment or id_tokens';
-  const hidden = SETTINGS.values().find((name) => variables.parts(`$${name}`).some((part) => typeof part !== 'string'));
+  if (environmentAbove !== undefined) return 'its trigger job has an environment';
+  const hidden = SETTINGS.values().find((name) => !isPublic(variables, name));
   if (hidden !== undefined) return `${hidden} is private or a file, or uses such a variable`;
   if (job.artifacts?.untracked === true || job.caches.some(({ untracked }) => untracked))
     return 'it keeps untracked files, which needs .git';
@@ -137,10 +139,8 @@ function mayPassFiles({ key, policy }: Cache, variables: Variables): boolean {
  * would replace those of the child's jobs, and so would a laxer setting. A request for newer results applies to all jobs.
  */
 export function withReuseSettings(forwarded: readonly CiVariable[], parent: Variables): readonly CiVariable[] {
-  // A private name stays as it is, so that the child's jobs refuse it.
-  const isSystem = ({ key }: CiVariable): boolean => key === SYSTEM || key === PARENT_SYSTEM;
-  const others = forwarded.filter((one) => !SETTINGS.has(one.key) || (isSystem(one) && one.private));
-  const hasSystem = forwarded.some((one) => isSystem(one) && !one.private);
+  const others = forwarded.filter(({ key }) => !SETTINGS.has(key));
+  const system = systemsIn(parent);
   const maxAge = maxAgeIn(parent);
   // An invalid value is passed on too, so that the child's jobs report it.
   const fresh = parent.expand(`$${FRESH}`).trim();
@@ -148,13 +148,18 @@ export function withReuseSettings(forwarded: readonly CiVariable[], parent: Vari
     ...others,
     ...(NOT_FRESH.test(fresh) ? [] : [{ key: FRESH, value: fresh }]),
     ...(maxAge === undefined ? [] : [{ key: PARENT_MAX_AGE, value: maxAge }]),
-    ...(hasSystem ? [{ key: PARENT_SYSTEM, value: systemIn(parent) }] : []),
+    ...(system === '' ? [] : [{ key: PARENT_SYSTEM, value: system }]),
   ];
 }
 
 /** Returns one name for a job's own system and that of the pipelines above it, or an empty text if they name none. */
-function systemIn(variables: Variables): string {
-  return [PARENT_SYSTEM, SYSTEM].flatMap((name) => variables.expand(`$${name}`).trim() || []).join(', ');
+function systemsIn(variables: Variables): string {
+  const names = [PARENT_SYSTEM, SYSTEM].filter((name) => isPublic(variables, name));
+  return names.flatMap((name) => variables.expand(`$${name}`).trim() || []).join(', ');
+}
+
+function isPublic(variables: Variables, name: string): boolean {
+  return variables.parts(`$${name}`).every((part) => typeof part === 'string');
 }
 
 /**
