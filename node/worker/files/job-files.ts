@@ -8,6 +8,7 @@ import { levelHas } from '../../../src/base/features.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import type { AttemptEnd, Job, LiveJob, AttemptOutputTree } from '../../../src/jobs/job.ts';
+import { ranOutOfMemory } from '../../../src/jobs/more-memory.ts';
 import { type JobStoringOutputs, keepOutputsUntil } from '../../../src/jobs/outputs-retention.ts';
 import { attemptOf } from '../control/control.ts';
 import {
@@ -258,9 +259,11 @@ export class JobFiles {
   async #storeCaches(
     attempt: AttemptKey,
     { spec, plan }: Pick<Job, 'spec' | 'plan'>,
-    { outcome }: AttemptEnd,
+    end: AttemptEnd,
     log: TransferLog,
   ): Promise<string | null> {
+    // A killed subprocess may have left a truncated file, and the cluster may yet fail such an attempt.
+    const outcome = end.outcome === 'succeeded' && ranOutOfMemory(end) ? 'failed' : end.outcome;
     const layout = attemptLayout(this.#attempts, attempt);
     try {
       await detachCaches(this.#dependencies.trees, layout, spec);

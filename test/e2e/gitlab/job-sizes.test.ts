@@ -43,6 +43,18 @@ it('takes a killed subprocess for a lack of memory if the job can get more', nee
   ]);
 });
 
+it('stores no cache of an attempt whose subprocess was killed', needs('memoryLimits'), async () => {
+  const { client } = await connect();
+  const script = 'mkdir -p c; test -e c/n || head -c 100M /dev/zero | tail | wc -c >c/n; cat c/n';
+  const sizes = { resources: { cpu: 0.1, memory: '80MiB' }, retry: { maxMemory: '320MiB' } };
+  const { stdout } = await client.jobs.run({
+    command: ['sh', '-c', script],
+    caches: [{ key: 'cut', path: 'c' }],
+    ...sizes,
+  });
+  expect(stdout).toBe(`${100 * MIB}\n`);
+});
+
 it('gives the jobs of a pipeline their own sizes once the project asks for that', needs('memoryLimits'), async () => {
   const { client, quorate } = await connect();
   const variables = { KUBERNETES_CPU_REQUEST: '200m', KUBERNETES_MEMORY_LIMIT: '64Mi' };
