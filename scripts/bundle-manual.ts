@@ -4,24 +4,21 @@ import type { Plugin, PluginContext } from 'rolldown';
 import { chaptersOf, readManual, sectionsOf } from './read-manual.ts';
 
 const ROOT = join(import.meta.dirname, '..');
-const MAIN_MODULE = 'virtual:manual';
+const MAIN_MODULE = join(ROOT, 'console/manual/bundled-manual.ts');
+const GENERATED = 'generated:';
 
 /**
- * Returns a plugin that gives the console the manual as the module `virtual:manual`. Each page, and the text for the
- * search, is a further module, so that a browser loads only what it shows.
+ * Returns a plugin that fills `bundled-manual.ts` with the manual. Each page, and the text for the search, is a further
+ * module, so that a browser loads only what it shows.
  */
 export function bundleManual(): Plugin {
   let modules: ReadonlyMap<string, string> | undefined;
-  const filter = { id: new RegExp(`^${MAIN_MODULE}`) };
   return {
     name: 'manual',
-    resolveId: { filter, handler: (id) => id },
-    load: {
-      filter,
-      handler(id) {
-        modules ??= generateModules(this);
-        return modules.get(id);
-      },
+    resolveId: (id) => (id.startsWith(GENERATED) ? id : null),
+    load(id) {
+      if (id === MAIN_MODULE) modules = generateModules(this);
+      return modules?.get(id);
     },
   };
 }
@@ -34,7 +31,7 @@ function generateModules(bundler: PluginContext): ReadonlyMap<string, string> {
   });
   const modules = new Map<string, string>();
   const addLoader = (name: string, value: unknown): string => {
-    const id = `${MAIN_MODULE}/manual-${name.replaceAll('/', '-')}`;
+    const id = `${GENERATED}/manual-${name.replaceAll('/', '-')}`;
     modules.set(id, `export default JSON.parse(${JSON.stringify(JSON.stringify(value))});`);
     return `async () => (await import(${JSON.stringify(id)})).default`;
   };

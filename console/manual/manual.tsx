@@ -1,11 +1,11 @@
 import { type ComponentChild, h, type VNode } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useState } from 'preact/hooks';
-import { MANUAL } from 'virtual:manual';
 import { navigate, pathTo, pathWith, useLocation } from '../routing/location.ts';
 import { manualPageAt, manualPath } from '../routing/manual-path.ts';
 import { Brand } from '../ui/brand.tsx';
 import { Empty, Page } from '../ui/page.tsx';
 import { Problem } from '../ui/problem.tsx';
+import { MANUAL } from './bundled-manual.ts';
 import type { ManualNode } from './contents.ts';
 import type { ManualIndex } from './manual-index.ts';
 

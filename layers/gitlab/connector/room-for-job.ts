@@ -80,7 +80,7 @@ function sendersOfUnqueued(state: ClusterState, now: Timestamp): GitlabConnectio
 
 /** Returns whether a runner could run one of the queued jobs. The others take no room, however long they wait. */
 function fitsAnyQueuedJob({ queue, runners }: ClusterState): boolean {
-  const usable = [...runners.values().filter(takesJobs)];
+  const usable = runners.values().filter(takesJobs).toArray();
   return queue.queues
     .values()
     .flatMap(({ lanes }) => lanes.values())
