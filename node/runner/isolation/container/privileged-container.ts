@@ -29,13 +29,15 @@ export function ownCapabilities(): readonly string[] {
  * @throws a system error
  */
 export function withPrivileges(config: ContainerConfig, name: string, user: ContainerUser): ContainerConfig {
+  // The runtime writes the container's state to the hook, and fails if the hook has already exited.
+  const hook = `echo $PPID >${PRIVATE_TMPFS}/${name}.leave && while read -r _; do :; done`;
   return {
     ...config,
     process: { ...config.process, capabilities: capabilitySets(ownCapabilities(), user) },
     mounts: config.mounts.map(unrestricted),
     linux: { namespaces: NAMESPACES, devices: devicesIn('/dev') },
     annotations: {},
-    hooks: { createRuntime: [{ path: '/bin/sh', args: ['sh', '-c', `echo $PPID >${PRIVATE_TMPFS}/${name}.leave`] }] },
+    hooks: { createRuntime: [{ path: '/bin/sh', args: ['sh', '-c', hook] }] },
   };
 }
 
