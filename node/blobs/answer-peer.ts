@@ -144,7 +144,9 @@ export class PeerAnswers {
           isAble: (await this.#dependencies.bucket()?.rewriteJournal(request.lost)) ?? false,
         });
       case 'giveResult':
-        await (await this.#dependencies.results()).put(request.key, request.bytes);
+        await (
+          await this.#dependencies.results()
+        ).put(request.key, request.bytes, request.isSynced ? 'synced' : 'gathered');
         return NOTHING;
       default:
         return unreachable(request);

@@ -62,9 +62,13 @@ export class LastRuns {
    * @throws as `ResultStore.put`
    */
   async record(job: Job, key: ResultKey): Promise<void> {
-    const entries = [['key', key.hash], nameOf(job)].map((subject) => entryName(job, sectionOf(job), subject));
+    const { store } = this.#dependencies;
     const value = Buffer.from(`${job.id} ${key.readAt}`);
-    await Promise.all(entries.map((name) => this.#dependencies.store.put(name, value)));
+    await Promise.all([
+      // A crash must not bring back the result of another section that this run overrules.
+      store.put(entryName(job, sectionOf(job), ['key', key.hash]), value, 'synced'),
+      store.put(entryName(job, sectionOf(job), nameOf(job)), value),
+    ]);
   }
 
   /** Returns the entries of the sections that a job may read, the latest first. */

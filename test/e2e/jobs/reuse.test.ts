@@ -476,6 +476,25 @@ describe('reuse', needs('sandboxes'), () => {
     await pipeline((await projectFolder({ '.gitlab-ci.yml': config, a: '' })).path);
   });
 
+  it("dates the artifacts of a child's job after those that it needs from its parent", async () => {
+    const { quorate } = await team();
+    const build = { needs: ['second'], script: 'echo good >out', artifacts: { paths: ['out'] } };
+    const chain = { first: { needs: [], script: 'true' }, second: { needs: ['first'], script: 'true' }, build };
+    const trigger = { include: 'child.yml', strategy: 'depend' };
+    const kid = { needs: [], variables: { PARENT: '$CI_PIPELINE_ID' }, trigger };
+    const ofParent = { pipeline: '$PARENT', job: 'build' };
+    const child = {
+      gate: { when: 'manual', allow_failure: false, script: 'true' },
+      edit: { needs: ['gate', ofParent], script: 'echo bad >src', artifacts: { paths: ['src'] } },
+      check: { needs: ['edit', ofParent], variables: { QUORATE_INPUTS: 'a' }, script: 'test src -nt out' },
+    };
+    const files = { '.gitlab-ci.yml': JSON.stringify({ ...chain, kid }), 'child.yml': JSON.stringify(child), a: '1' };
+    const { path } = await projectFolder(files);
+    const { stdout } = await quorate('pipeline', 'run', '-C', path, '--cpu', '0.1', '--json');
+    const played = await quorate('pipeline', 'play', 'kid > gate', JSON.parse(stdout).pipeline.id, '-C', path);
+    expect(played.code, played.stdout).toBe(0);
+  });
+
   it('gives the retry of a test run only the passed tests of one with the same variables', async () => {
     const { quorate } = await team();
     const tests = "quorate test --reuse --retries 0 --list 'echo a.sh' -- sh {test}";

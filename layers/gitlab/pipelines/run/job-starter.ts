@@ -271,7 +271,8 @@ function producersOf(root: PipelineState): ReadonlyMap<string, ArtifactProducer>
     if (planned.kind !== 'script' || view === null || view.finalAt === null) continue;
     if (planned.artifacts === null && planned.caches.length === 0) continue;
     const isSelfOrTrigger = ({ path }: PipelineJobState): boolean => path.every((name, at) => name === job.path[at]);
-    const isOutOfTurn = job.generation > 0 || postponed.some(isSelfOrTrigger);
+    // The depths know nothing of what a job needs from another pipeline.
+    const isOutOfTurn = job.generation > 0 || planned.pipelineNeeds.length > 0 || postponed.some(isSelfOrTrigger);
     depths ??= depthsOf(root);
     producers.set(view.id, {
       depth: depths.get(fullName(job)) ?? 0,
