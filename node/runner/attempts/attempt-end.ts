@@ -55,8 +55,7 @@ function decideOutcome(exit: ProcessExit, cause: EndCause | null, { used, outOfM
   if (cause !== null) return { ...ended, ...cause };
   if (exit.exitCode !== 0) return { ...ended, outcome: 'failed', reason: explainFailure(exit, used, outOfMemory) };
   // A shell ignores that the first command of a pipe was killed. The cluster decides what such a success is worth.
-  const hasLostProcess = outOfMemory !== null && outOfMemory.processes !== 'joined';
-  return { ...ended, outcome: 'succeeded', reason: hasLostProcess ? describeOutOfMemory(outOfMemory) : null };
+  return { ...ended, outcome: 'succeeded', reason: outOfMemory && describeOutOfMemory(outOfMemory) };
 }
 
 function explainFailure(exit: ProcessExit, used: CombinedUsage | null, outOfMemory: OutOfMemory | null): string | null {

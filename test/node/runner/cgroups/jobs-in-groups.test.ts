@@ -48,7 +48,7 @@ describe('jobs with limits', needs('memoryLimits'), () => {
 
   test('succeed when they survive the loss of the process that exceeded it', async () => {
     const { end } = await shared().run(sh(`${LIMITED}; ${HUNGRY}; true`), limited({ memoryBytes: 16 * MIB }));
-    expect(end).toMatchObject({ outcome: 'succeeded', reason: null });
+    expect(end).toMatchObject({ outcome: 'succeeded', reason: expect.stringMatching(/^outOfMemory: /) });
   });
 
   test('that fail after a command in them has exceeded their memory have a reason that names such commands', async () => {
