@@ -24,6 +24,11 @@ export function reservationJobSpec(spec: Omit<JobSpec, 'command'>): JobSpec {
   return { retry: 'never', ...spec, ...image, command: ['sh', '-c', reservationJobScript()] };
 }
 
+/** Returns whether a job has the script of a reservation job, whose text may be that of another version. */
+export function isReservationJob({ command: [, , script] }: Pick<JobSpec, 'command'>): boolean {
+  return script?.includes('mkfifo "$quorate_pipe"') === true;
+}
+
 /** @param first commands that run before a client can attach, and may use `$quorate_pipe` */
 export function reservationJobScript(...first: readonly string[]): string {
   return [PIPE, ...first, RESERVATION_JOB].join('\n');

@@ -144,6 +144,17 @@ describe('the copy of a job', needs('sandboxes'), () => {
     expect((await debug(id, '', '--before')).stderr).toContain('has run again');
   });
 
+  it('gives only a shell for an interactive job, whose command is not stored', async () => {
+    await runQuorate(['run', '-i', '--project', 'shop', '--label', 'kind=interactive', '--', 'false'], {
+      env,
+      stdin: '',
+    });
+    const [job] = (await client.jobs.list({ labels: { kind: 'interactive' } })).items;
+    const { id } = await client.jobs.wait(job!.id);
+    expect((await debug(id, '')).stderr).toContain('add --before');
+    expect((await debug(id, 'echo in""side', '--before')).stdout).toContain('inside');
+  });
+
   it('is not any job that has its label', async () => {
     const labels = { 'quorate.debug.of': 'x' };
     const id = await finished({ command: ['touch', 'made'], outputs: ['made'], labels, reuse: {} });

@@ -9,12 +9,16 @@ import { isDebugCopy } from '../../../../../src/jobs/debug-copy.ts';
 import { type FinalJob, isFinal } from '../../../../../src/jobs/job.ts';
 import { refuseBelowLevel } from '../../../../../src/state/tables/cluster-level.ts';
 import { newId } from '../../../../platform/new-id.ts';
+import { isReservationJob } from '../../../../platform/reservation-job/reservation-job.ts';
 import type { AccessNotes } from '../../../identity/access-notes.ts';
 import type { Member } from '../../../member/member.ts';
 import { expectMayEnter } from '../entering-rights.ts';
 import type { JobStore } from '../job-store.ts';
 import type { Submitter } from '../submitter.ts';
 import { debugCommandOf, debugCopyOf } from './debug-copy.ts';
+
+const NO_COMMAND =
+  'this job has only run the commands of a client, which are not stored: add --before for a shell with its files';
 
 export interface DebugServiceDependencies {
   readonly jobs: Pick<JobStore, 'get' | 'find'>;
@@ -44,6 +48,7 @@ export class DebugService {
     if (!isFinal(original))
       throw new Rejection('wrongState', `the job is ${original.state}: only a finished job can be debugged`);
     if (isDebugCopy(original.spec)) throw new Rejection('wrongState', 'this job is a copy: debug its original');
+    if (isReservationJob(original.spec) && request.shell !== 'before') throw new Rejection('wrongState', NO_COMMAND);
     await this.#expectProducers(original);
 
     const copy = newId() as JobId;
