@@ -58,7 +58,8 @@ export class DeploymentOrder {
       return play?.isByName === true && play.generation === generation;
     };
     const requested = planned.when === 'manual' ? path : ancestry.findLast(isByName);
-    return new DeploymentOrder(run, { environment, path, isInherited: planned.environment === null, requested });
+    const isInherited = trigger !== undefined && deploymentOf(trigger.spec) === shorten(environment);
+    return new DeploymentOrder(run, { environment, path, isInherited, requested });
   }
 
   private constructor(run: StoredRun, deployment: Deployment) {
