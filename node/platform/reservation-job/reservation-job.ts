@@ -26,7 +26,7 @@ export function reservationJobSpec(spec: Omit<JobSpec, 'command'>): JobSpec {
 
 /** Returns whether a job has the script of a reservation job, whose text may be that of another version. */
 export function isReservationJob({ command: [, , script] }: Pick<JobSpec, 'command'>): boolean {
-  return script?.includes('mkfifo "$quorate_pipe"') === true;
+  return /^mkfifo "\$(quorate_)?pipe" \|\| exit$/m.test(script ?? '');
 }
 
 /** @param first commands that run before a client can attach, and may use `$quorate_pipe` */

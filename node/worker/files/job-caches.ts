@@ -6,10 +6,9 @@ import type { ContentName } from '../../../src/content/content-name.ts';
 import { isInsideCache, type JobCache, outerCachesFirst } from '../../../src/jobs/caches.ts';
 import { expectInside } from '../../../src/jobs/files.ts';
 import { isolationOf } from '../../../src/jobs/isolation.ts';
-import type { AttemptEnd } from '../../../src/jobs/job.ts';
 import type { CacheFolders } from './caches/cache-folders.ts';
 import { moveInto, vacate } from './caches/cache-place.ts';
-import type { CachePolicy, CachePolicyDependencies, KeepFolder } from './caches/cache-policy.ts';
+import type { CacheOutcome, CachePolicy, CachePolicyDependencies, KeepFolder } from './caches/cache-policy.ts';
 import { ExactCaches } from './caches/exact-caches.ts';
 import { ResidentCaches } from './caches/resident-caches.ts';
 import {
@@ -85,7 +84,7 @@ export class JobCaches {
   async store(
     job: JobWithCaches,
     work: string,
-    outcome: AttemptEnd['outcome'],
+    outcome: CacheOutcome,
     log = new TransferLog(),
   ): Promise<string | null> {
     const { logger } = this.#dependencies;
@@ -188,15 +187,15 @@ function residentCachesLast(caches: readonly JobCache[]): readonly JobCache[] {
 }
 
 /**
- * Whether a cache is stored after this outcome. An attempt that was stopped from outside does not count as finished,
- * because it may have left its caches half written.
+ * Whether a cache is stored after this outcome. An attempt that was stopped from outside, or has lost a process, does
+ * not count as finished, because it may have left its caches half written.
  */
-function isStoredAfter(outcome: AttemptEnd['outcome'], { mode, on = 'succeeded' }: JobCache): boolean {
+function isStoredAfter(outcome: CacheOutcome, { mode, on = 'succeeded' }: JobCache): boolean {
   if (mode === 'read') return false;
   return on === 'finished' ? outcome === 'succeeded' || outcome === 'failed' : outcome === on;
 }
 
-function whyNotStored(outcome: AttemptEnd['outcome'], cache: JobCache): string {
+function whyNotStored(outcome: CacheOutcome, cache: JobCache): string {
   if (!isStoredAfter(outcome, cache)) return `not stored after the outcome "${outcome}"`;
   return cache.mode === 'resident' ? 'not stored this time' : 'unchanged';
 }

@@ -262,8 +262,7 @@ export class JobFiles {
     end: AttemptEnd,
     log: TransferLog,
   ): Promise<string | null> {
-    // A killed subprocess may have left a truncated file, and the cluster may yet fail such an attempt.
-    const outcome = end.outcome === 'succeeded' && ranOutOfMemory(end) ? 'failed' : end.outcome;
+    const outcome = end.outcome !== 'lost' && ranOutOfMemory(end) ? 'outOfMemory' : end.outcome;
     const layout = attemptLayout(this.#attempts, attempt);
     try {
       await detachCaches(this.#dependencies.trees, layout, spec);

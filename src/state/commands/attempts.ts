@@ -24,11 +24,12 @@ import type {
   Usage,
 } from '../../jobs/job.ts';
 import { assignJob, endJob, handBackJob, startJob } from '../../jobs/lifecycle.ts';
+import { ranOutOfMemory } from '../../jobs/more-memory.ts';
 import { systemAt } from '../../jobs/reusable-job.ts';
 import { POOL_LABEL } from '../../matching/worker.ts';
 import { isAttemptEnd, isOutputs, isPlacement } from '../admission/field-checks.ts';
 import { withNextMemory } from '../jobs/out-of-memory.ts';
-import { taintedIfOutdated } from '../jobs/result-keys.ts';
+import { taintAncestors, taintedIfOutdated } from '../jobs/result-keys.ts';
 import { devicesFor } from '../placement/held-devices.ts';
 import { asHost, checkLoan, hostsOf } from '../placement/lending.ts';
 import { checkPlacement, checkSuccession, currentAllocation, refuseAtWorker } from '../placement/placement.ts';
@@ -142,6 +143,8 @@ export const ended = defineLogCommand({
     const rules = levelHas(level, 'retryRules') ? 'current' : 'level1';
     const next = endJob(job, report, changes.now, rules);
     const result = putStep(changes, job, isJob(next) && next !== job ? taintedIfOutdated(changes.state, next) : next);
+    if (result.ok && job.belowReusableJob && end.outcome === 'succeeded' && ranOutOfMemory(end))
+      taintAncestors(changes, job);
     if (result.ok) pauseIfMachineFailed(changes, job, report);
     return result;
   },

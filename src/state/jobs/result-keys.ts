@@ -3,6 +3,7 @@ import { hash32 } from '../../base/hash.ts';
 import type { Job } from '../../jobs/job.ts';
 import { resultKeyOf, systemAt } from '../../jobs/reusable-job.ts';
 import type { ResultKey } from '../../jobs/reuse.ts';
+import type { ChangeSet } from '../tables/change-set.ts';
 import { memoryRuleOf } from '../tables/queries.ts';
 import { secretsOf } from '../tables/secrets.ts';
 import type { ClusterState } from '../tables/state.ts';
@@ -38,6 +39,15 @@ export function tainted<Marked extends Job>(job: Marked): Marked {
 export function taintedIfOutdated<Marked extends Job>(state: ClusterState, job: Marked): Marked {
   const key = resultKeyOf(job);
   return key === undefined || (isKeyCurrent(state, job, key) && !hasSystemChanged(state, job)) ? job : tainted(job);
+}
+
+/** Taints the unfinished ancestors of a job, because they may have used a result of it that cannot be trusted. */
+export function taintAncestors(changes: ChangeSet, { plan }: Job): void {
+  const parent = plan.parent === null ? undefined : changes.state.jobs.get(plan.parent);
+  if (parent === undefined) return;
+  const marked = tainted(parent);
+  if (marked !== parent) changes.putJob(parent, { ...marked, index: changes.now.index });
+  taintAncestors(changes, parent);
 }
 
 /** Whether the machine of a job's last attempt has reported another system since that attempt began. */

@@ -49,7 +49,7 @@ it('stores no cache of an attempt whose subprocess was killed', needs('memoryLim
   const sizes = { resources: { cpu: 0.1, memory: '80MiB' }, retry: { maxMemory: '320MiB' } };
   const { stdout } = await client.jobs.run({
     command: ['sh', '-c', script],
-    caches: [{ key: 'cut', path: 'c' }],
+    caches: [{ key: 'cut', path: 'c', on: 'finished' }],
     ...sizes,
   });
   expect(stdout).toBe(`${100 * MIB}\n`);

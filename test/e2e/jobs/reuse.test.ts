@@ -100,6 +100,13 @@ describe('reuse', needs('sandboxes'), () => {
     await client.jobs.cancel(next.id);
   });
 
+  it('keeps no result of a job whose child has lost a process for lack of memory', needs('memoryLimits'), async () => {
+    const { run } = await team();
+    const child = `quorate run --cpu 0.1 --memory 32MiB -- sh -c 'head -c 100M /dev/zero | tail | wc -c'`;
+    const parent = () => run(`${child}; ${CHANCE}`, { commandLine: true });
+    expect((await parent()).stdout).not.toBe((await parent()).stdout);
+  });
+
   it('gives the token of a job no other secret and no other job', async () => {
     const { client, run } = await team();
     for (const name of ['OWN', 'OTHER']) await client.secrets.set({ name }, `the value of ${name}`);

@@ -4,6 +4,9 @@ import type { AttemptEnd } from '../../../../src/jobs/job.ts';
 import type { CacheFolders, CacheIdentity } from './cache-folders.ts';
 import type { CacheOfJob, StoredCaches } from './stored-caches.ts';
 
+/** How an attempt has ended. With `outOfMemory`, one of its processes was killed, whatever the exit code was. */
+export type CacheOutcome = AttemptEnd['outcome'] | 'outOfMemory';
+
 export interface CachePolicyDependencies {
   readonly stored: StoredCaches;
   readonly folders: Pick<CacheFolders, 'take' | 'keep'>;
@@ -14,7 +17,7 @@ export interface CachePolicyDependencies {
 /** A cache of a job whose attempt has ended. */
 export interface EndedCache extends CacheOfJob {
   /** The attempt's outcome. After `lost`, its processes may still run, or the machine may have lost what they wrote. */
-  readonly outcome: AttemptEnd['outcome'];
+  readonly outcome: CacheOutcome;
   /** Whether the spec asks to store the cache after this outcome. */
   readonly isToStore: boolean;
   /** Whether only processes with at least the rights of this one can reach the given folder of the job. */
