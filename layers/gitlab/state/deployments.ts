@@ -2,6 +2,7 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import type { FinalJob } from '../../../src/jobs/job.ts';
 import type { ChangeSet } from '../../../src/state/index.ts';
 import { deploymentKey, ENVIRONMENT_LABELS } from '../rules/pipelines/deployment.ts';
+import { CHILD_LABEL } from '../rules/pipelines/pipeline.ts';
 import { putNewest } from './put-newest.ts';
 import { GitlabTables } from './tables.ts';
 
@@ -9,6 +10,8 @@ import { GitlabTables } from './tables.ts';
 export function noteDeployment(changes: ChangeSet, { id: job, spec, plan, state, trust }: FinalJob): void {
   const { [ENVIRONMENT_LABELS.name]: environment, [ENVIRONMENT_LABELS.action]: action } = spec.labels ?? {};
   if (typeof environment !== 'string' || state !== 'succeeded' || plan.parent !== null || trust === 'fork') return;
+  // The placeholder of a trigger job ends whatever becomes of its child.
+  if (spec.labels?.[CHILD_LABEL] !== undefined) return;
   const { pipelines, deployments } = changes.state.of(GitlabTables);
   const pipeline = plan.group === null ? undefined : pipelines.get(plan.group);
   if (pipeline === undefined) return;

@@ -117,6 +117,7 @@ describe('a repository of Gitea', { ...needs('gitea', 'sandboxes'), timeout: 240
     expect(await repo.verdictOf(repo.push('release', { repaired: '' }))).toBe('success');
     const [older] = (await repo.client.pipelines.list({ commit })).items;
     expect((await repo.quorate(['pipeline', 'retry', older!.id])).stdout).toContain('retry the job by its name');
+    expect((await repo.client.call('GET /v1/deployments', { query: { project: older!.project } })).items).toEqual([]);
   });
 
   it('lets a deployment wait for that of an older commit in its resource group', async () => {
