@@ -81,6 +81,7 @@ export class ControlGroup {
    * group.
    */
   #leaf: '' | '/main' = '';
+  #hasDelegated = false;
   /** Whether this process has entered the group and has not left it again. */
   #isInside = false;
 
@@ -152,6 +153,7 @@ export class ControlGroup {
    */
   delegate(name: string): DelegatedGroup {
     const { main, version, others = [] } = this.#place;
+    this.#hasDelegated = true;
     if (version.version === 2 && this.#leaf === '') {
       this.#leaf = '/main';
       this.#files.create(this.#folderIn(main) + this.#leaf);
@@ -266,7 +268,7 @@ export class ControlGroup {
   }
 
   counters(): Counters {
-    return this.#place.version.counters((controller, file) => {
+    const own = this.#place.version.counters((controller, file) => {
       const hierarchy = this.#place.controllers.get(controller);
       try {
         return hierarchy === undefined ? '' : this.#files.read(`${this.#folderIn(hierarchy)}/${file}`).trim();
@@ -275,6 +277,10 @@ export class ControlGroup {
         return '';
       }
     });
+    const memory = this.#place.controllers.get('memory');
+    // Version 1 counts a kill only in the group of its victim.
+    if (!this.#hasDelegated || this.#place.version.version === 2 || memory === undefined) return own;
+    return { ...own, memoryKills: own.memoryKills + memoryKillsBelow(this.#files, this.#folderIn(memory)) };
   }
 
   /** Removes the group. Returns false while processes are left in it. */
@@ -331,6 +337,15 @@ function pidsIn(files: GroupFiles, folder: string): readonly number[] {
   const own = unlessGone(() => files.read(`${folder}/cgroup.procs`).split('\n').filter(Boolean).map(Number));
   const children = unlessGone(() => files.childrenOf(folder));
   return children.length === 0 ? own : [...own, ...children.flatMap((child) => pidsIn(files, child))];
+}
+
+/** Returns the number of kills for memory in the inner groups of a group of version 1. */
+function memoryKillsBelow(files: GroupFiles, folder: string): number {
+  const killsIn = (child: string): number => {
+    const [control = ''] = unlessGone(() => [files.read(`${child}/memory.oom_control`)]);
+    return Number(/^oom_kill (\d+)$/m.exec(control)?.[1] ?? 0) + memoryKillsBelow(files, child);
+  };
+  return unlessGone(() => files.childrenOf(folder)).reduce((sum, child) => sum + killsIn(child), 0);
 }
 
 function unlessGone<Item>(read: () => readonly Item[]): readonly Item[] {

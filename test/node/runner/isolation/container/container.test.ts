@@ -405,6 +405,15 @@ chown 1234, 1235, "/srv/x", "$ENV{QUORATE_OUTPUTS}/z" or die`;
       expect((await run({ command }, { ...within(), env })).stderr).toContain('Connection refused');
     });
 
+    test('reports that a process of a privileged service was killed for memory', needs('memoryLimits'), async () => {
+      const limits = { cpuShareMilli: 1000, cpuQuotaMilli: null, memoryBytes: 64 * 2 ** 20, processes: 100 };
+      const hungry = ['sh', '-c', `perl -e '$x = "a" x 2**28'; exec "$@"`, 'sh', ...serving('', 2376).command];
+      const services = [{ image: 'docker:dind', command: hungry, privileged: true as const }];
+      const images = { job: imageOf(system), services: [imageOf(system, { ports: [2376] })] };
+      const { end } = await run({ command: ['true'], services }, { isolation: 'image', images, limits });
+      expect(end).toMatchObject({ outcome: 'succeeded', reason: expect.stringMatching(/^outOfMemory: /) });
+    });
+
     test('leaves neither the control groups nor the network of a privileged service', async () => {
       const name = `nested-${seconds}`;
       const setting = '/proc/sys/net/ipv4/ip_default_ttl';
