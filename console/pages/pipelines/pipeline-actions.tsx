@@ -53,7 +53,7 @@ export function PipelineActions({ pipeline }: { readonly pipeline: PipelineView 
 
 export function JobAction({
   pipeline: { id, project },
-  job: { name, status, confirmation, environment },
+  job: { name, kind, status, confirmation, environment },
   outdatedBy,
 }: {
   readonly outdatedBy: PipelineView | undefined;
@@ -61,7 +61,9 @@ export function JobAction({
   readonly job: PipelineJobView;
 }): VNode | null {
   if (!can('jobs:write', project)) return null;
-  const outdated = environment && outdatedBy && <p class="notice warn">Take care: {describeOutdated(outdatedBy)}.</p>;
+  // The child of a trigger job is not known before it runs, and may deploy.
+  const mayDeploy = Boolean(environment) || kind === 'trigger';
+  const outdated = mayDeploy && outdatedBy && <p class="notice warn">Take care: {describeOutdated(outdatedBy)}.</p>;
   if (status === 'failed' || status === 'canceled') {
     return (
       <Action

@@ -1,5 +1,6 @@
 import { newId } from '../../../node/platform/new-id.ts';
 import { SYSTEM } from '../../../src/access/auth.ts';
+import { formatCount } from '../../../src/api/wording/format.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { Command } from '../../../src/state/index.ts';
 import { hasMoved, parseRef, refOfPullRequest, type RefPosition, type Repository } from '../rules/forges/repository.ts';
@@ -21,7 +22,7 @@ const EVENTS_AT_ONCE = LIMITS.repositoryBacklog / 2;
  * @throws OutsideFailure
  */
 export async function compareRefs(context: ForgeContext, repository: Repository, signal: AbortSignal): Promise<void> {
-  const { id, knowsRefs } = repository;
+  const { id, knowsRefs, isRestored } = repository;
   const current = await readRefs(context.forges.clientOf(repository), signal);
   if (!knowsRefs) return await recordRefs(context, id, current);
   const heads = context.replica.state.of(GitlabTables).repositoryHeads.by.repository.of(id).from();
@@ -30,16 +31,19 @@ export async function compareRefs(context: ForgeContext, repository: Repository,
   const hasRoom = refuseMoreRefs(context.replica.state, repository, 1) === null;
   const moved = [...current].filter(([ref, at]) => (hasRoom || known.has(ref)) && hasMoved(known.get(ref), at));
   const newTags = new Map(moved.filter(([ref]) => parseRef(ref).kind === 'tag' && !known.has(ref)));
-  // So many tags come from an import, and their pipelines would release old versions.
-  const isImport = newTags.size > LIMITS.forgeNewTags;
+  // So many tags come from an import, and their pipelines would release old versions. So would those of the tags that
+  // are newer than a restored backup.
+  const skipsTags = isRestored === true || newTags.size > LIMITS.forgeNewTags;
   const common = { kind: 'receiveRepositoryEvent', id, cause: 'poll', commit: null } as const;
-  if (isImport) {
-    await recordRefs(context, id, newTags);
-    const ignored = `${newTags.size} tags have appeared at once, which is more than ${LIMITS.forgeNewTags} (forgeNewTags)`;
+  if (skipsTags) await recordRefs(context, id, newTags);
+  if (skipsTags && newTags.size > 0) {
+    const ignored = isRestored
+      ? `${formatCount(newTags.size, 'tag')} from after the restored backup may have run already`
+      : `${newTags.size} tags have appeared at once, which is more than ${LIMITS.forgeNewTags} (forgeNewTags)`;
     await propose(context, [{ ...common, event: newId(), ref: null, ignored }]);
   }
   const changed = [
-    ...moved.flatMap(([ref]) => (isImport && newTags.has(ref) ? [] : ref)),
+    ...moved.flatMap(([ref]) => (skipsTags && newTags.has(ref) ? [] : ref)),
     ...known.keys().filter((ref) => !current.has(ref)),
   ];
   const events = changed.slice(0, EVENTS_AT_ONCE).map((ref) => ({ ...common, event: newId(), ref }));
@@ -49,11 +53,7 @@ export async function compareRefs(context: ForgeContext, repository: Repository,
 /** Returns the open pull requests, and then the branches and tags. A push must find the pull requests of its branch. */
 async function readRefs(forge: ForgeClient, signal: AbortSignal): Promise<Refs> {
   const { commits } = await forge.listRefs(['refs/heads/', 'refs/tags/'], signal);
-  // Gitea answers with 404 if the repository is empty or has no pull requests.
-  const requests = await forge.openPullRequests(signal).catch((error: unknown) => {
-    if (error instanceof OutsideFailure && error.status === 404) return [];
-    throw error;
-  });
+  const requests = await readPullRequests(forge, signal);
   const refs = new Map<string, RefPosition>();
   for (const request of requests) {
     const position = positionOfPullRequest(request, commits);
@@ -61,6 +61,18 @@ async function readRefs(forge: ForgeClient, signal: AbortSignal): Promise<Refs> 
   }
   for (const [ref, commit] of commits) refs.set(ref, { commit });
   return refs;
+}
+
+/** @throws OutsideFailure */
+export async function readPullRequests(
+  forge: ForgeClient,
+  signal: AbortSignal,
+): ReturnType<ForgeClient['openPullRequests']> {
+  // Gitea answers with 404 if the repository is empty or has no pull requests.
+  return await forge.openPullRequests(signal).catch((error: unknown) => {
+    if (error instanceof OutsideFailure && error.status === 404) return [];
+    throw error;
+  });
 }
 
 async function recordRefs(context: ForgeContext, id: string, refs: Refs): Promise<void> {

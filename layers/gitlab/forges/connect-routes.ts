@@ -14,6 +14,7 @@ import { type ConnectedRepositoryView, type repositoryRequest, toRepositoryView 
 import { forgeSecretsName, type Repository, type RepositoryAddress } from '../rules/forges/repository.ts';
 import { allowsHost, hostNotAllowed } from '../rules/pipelines/pipeline-settings.ts';
 import { GitlabTables } from '../state/tables.ts';
+import { readPullRequests } from './compare-refs.ts';
 import { describeFailure } from './forge-access.ts';
 import { ForgeClient, type RepositoryFacts } from './forge-client.ts';
 import type { ForgeContext } from './forge-context.ts';
@@ -122,6 +123,7 @@ function findConnection(
 async function checkToken(client: ForgeClient, signal: AbortSignal): Promise<RepositoryFacts> {
   const facts = await client.describe(signal).catch(refuseToken);
   await client.listRefs(['HEAD'], signal).catch(refuseToken);
+  await readPullRequests(client, signal).catch(refuseToken);
   // Both forges check the permission first, and then find that this commit does not exist.
   const probe = { context: 'quorate', state: 'pending', description: '', page: '' } as const;
   const refusal = await client.postStatus('0'.repeat(40), probe, 'https://localhost', signal).then(

@@ -92,8 +92,9 @@ export const connectRepository = defineLogCommand({
       (known === undefined ? refuseOverShare(state, 'repositories', [given.project, 1]) : null) ??
       allowHost(changes, caller, given.project, host);
     if (refusal !== null) return refusal;
+    const ofRefs = { knowsRefs: known?.knowsRefs ?? false, ...(known?.isRestored && { isRestored: known.isRestored }) };
     const fresh = { owner: toPrincipal(caller), problems: { reading: null, reporting: null } };
-    changes.put(repositories, given.id, { ...given, ...fresh, knowsRefs: known?.knowsRefs ?? false });
+    changes.put(repositories, given.id, { ...given, ...fresh, ...ofRefs });
     if (known === undefined) return DONE;
     takeOverWork(changes, known, fresh.owner);
     return { ok: true, existed: true };
@@ -206,7 +207,8 @@ export const noteRepositoryRefs = defineLogCommand({
     const refusal = refuseMoreRefs(changes.state, repository, added.length);
     if (refusal !== null) return refusal;
     for (const head of added) changes.put(repositoryHeads, headKey(head), head);
-    if (isComplete) changes.put(repositories, id, { ...repository, knowsRefs: true });
+    const { isRestored: _, ...compared } = repository;
+    if (isComplete) changes.put(repositories, id, { ...compared, knowsRefs: true });
     return DONE;
   },
 });

@@ -13,9 +13,10 @@ import { GitlabTables } from './tables.ts';
  * notifications, until the operator connects them again. With `continue`, the connections stay as they are.
  */
 export function detach(changes: ChangeSet, mode: 'continue' | 'stop'): RestoreReport {
+  const { repositories, notifyTargets } = changes.state.of(GitlabTables);
+  for (const [id, repository] of repositories) changes.put(repositories, id, { ...repository, isRestored: true });
   if (mode === 'continue') return { fields: { gitlabConnections: [] }, lines: [] };
   const names = disconnectGitlab(changes);
-  const { repositories, notifyTargets } = changes.state.of(GitlabTables);
   const lines = names.map((name) => `quorate gitlab connect --name ${name} --url URL --token TOKEN …`);
   for (const [id, repository] of repositories) {
     changes.put(repositories, id, { ...repository, sealed: null });

@@ -11,6 +11,7 @@ import { pageOfEvent, type RepositoryEvent } from './repository-event.ts';
 
 /** The name of the status that stands for all pipelines of a commit. */
 export const OVERALL_CONTEXT = 'quorate';
+const JOB_PREFIX = `${OVERALL_CONTEXT} / `;
 
 /** How long a push is prepared before it shows as pending. A push that starts no job should leave no mark. */
 const QUIET_MS = 10_000;
@@ -97,7 +98,7 @@ export function isAtRest({ event, pipeline, awaitsPullRequest }: EventFacts): bo
 export function jobStatuses({ ref }: RepositoryEvent, jobs: readonly ReportedJob[]): readonly WantedStatus[] {
   const trigger = { branch: 'push', tag: 'tag', pullRequest: 'pull request' }[parseRef(ref ?? '').kind];
   return jobs.map((job, position) => ({
-    context: `${OVERALL_CONTEXT} / ${clip(job.name, JOB_NAME_LENGTH)} (${trigger})`,
+    context: `${JOB_PREFIX}${clip(job.name, JOB_NAME_LENGTH)} (${trigger})`,
     ...verdictOfJob(job),
     page: `jobs/${job.id}`,
     isOptional: position >= LIMITS.forgeJobStatuses,
@@ -117,7 +118,7 @@ export function missingStatuses(
   const byContext = <Status extends ShownStatus>(statuses: readonly Status[]): ReadonlyMap<string, Status> =>
     new Map(statuses.map((status) => [status.context.toLowerCase(), status]));
   const known = byContext(shown);
-  const goal = byContext(wanted);
+  const goal = byContext(withForgottenFailure(wanted, [...known.values()]));
   const missing = [...goal].flatMap(([context, status]) => {
     const present = known.get(context);
     const differs = present === undefined ? !status.isOptional : compared.some((key) => present[key] !== status[key]);
@@ -126,10 +127,29 @@ export function missingStatuses(
   const overall = goal.get(OVERALL_CONTEXT);
   if (overall === undefined || overall.state === 'pending') return missing;
   const abandoned = [...known].filter(
-    ([context, { state }]) => context.startsWith(`${OVERALL_CONTEXT} / `) && state === 'pending' && !goal.has(context),
+    ([context, { state }]) => context.startsWith(JOB_PREFIX) && state === 'pending' && !goal.has(context),
   );
   const ended = { state: 'error', description: 'Did not run', page: overall.page } as const;
   return [...missing, ...abandoned.map(([, { context }]) => ({ context, ...ended }))];
+}
+
+/**
+ * Turns a success into a failure while the forge shows a failed job of which the cluster knows nothing. Its pipeline has
+ * expired, or is from an earlier connection, and the pipelines since then have not run that job.
+ */
+function withForgottenFailure(wanted: readonly WantedStatus[], shown: readonly ShownStatus[]): readonly WantedStatus[] {
+  const contexts = new Set(wanted.map(({ context }) => context.toLowerCase()));
+  const forgotten = shown.find(
+    ({ context, state }) =>
+      state === 'failure' && context.startsWith(JOB_PREFIX) && !contexts.has(context.toLowerCase()),
+  );
+  if (forgotten === undefined) return wanted;
+  const description = clip(`Failed earlier: ${forgotten.context.slice(JOB_PREFIX.length)}`, DESCRIPTION_LENGTH);
+  return wanted.map((status) =>
+    status.context === OVERALL_CONTEXT && status.state === 'success'
+      ? { ...status, state: 'failure', description }
+      : status,
+  );
 }
 
 function latestOfEachRef(all: readonly EventFacts[]): readonly EventFacts[] {

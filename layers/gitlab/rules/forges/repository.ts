@@ -41,6 +41,8 @@ export interface Repository extends RepositoryAddress {
   readonly owner: Principal;
   /** Whether the refs that existed before the connection are recorded, so that a new one means a lost delivery. */
   readonly knowsRefs: boolean;
+  /** Set from the restore of a backup until the next comparison of the refs. */
+  readonly isRestored?: true;
   /** Why the cluster cannot read the forge, or cannot post statuses there. */
   readonly problems: Readonly<Record<ForgeActivity, string | null>>;
 }

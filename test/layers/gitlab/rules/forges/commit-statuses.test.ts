@@ -111,6 +111,17 @@ describe('the status of a commit', () => {
     expect(missing.at(-1)).toMatchObject({ context: 'quorate / 51 (push)', state: 'success' });
   });
 
+  it('stays a failure while the forge shows a failed job that no known pipeline has', () => {
+    const facts = ran(BRANCH, 'success');
+    const stateWith = (name: string) => {
+      const jobs = jobStatuses(facts.event, [{ id: 'j', name, status: 'success', allowFailure: false }]);
+      const shown = [{ context: 'quorate / test (push)', state: 'failure', description: '' }];
+      return missingStatuses([overallStatus([facts], LATER)!, ...jobs], shown, ['state'])[0];
+    };
+    expect(stateWith('publish')).toMatchObject({ state: 'failure', description: 'Failed earlier: test (push)' });
+    expect(stateWith('test')).toMatchObject({ context: 'quorate', state: 'success' });
+  });
+
   it('leaves no job pending, and leaves the statuses of other systems alone', () => {
     const shown = ['quorate', 'quorate / gone (push)', 'other'].map((context) => ({
       context,

@@ -1,0 +1,36 @@
+import { expect, it } from 'vitest';
+import { compareRefs } from '../../../../layers/gitlab/forges/compare-refs.ts';
+import { detach } from '../../../../layers/gitlab/state/restore.ts';
+import { GitlabTables } from '../../../../layers/gitlab/state/tables.ts';
+import type { Command } from '../../../../src/state/proposal.ts';
+import { TestReplica } from '../../../src/builders.ts';
+import { commitId, connectRepository, REPOSITORY_COMMANDS } from '../../../src/repository-builders.ts';
+
+it('starts no pipeline for a tag that is newer than a restored backup, but for branches and later tags', async () => {
+  const replica = TestReplica.founded();
+  replica.system({ kind: 'raiseLevel', level: 6 });
+  replica.local(connectRepository('app'));
+  replica.system(REPOSITORY_COMMANDS.noteRepositoryRefs);
+  const { state } = replica;
+  const put = (table: { set(key: string, value: unknown): unknown }, key: string, value: unknown) =>
+    table.set(key, value);
+  detach({ state, put } as never, 'continue');
+
+  const { repositories, repositoryEvents } = state.of(GitlabTables);
+  const commits = new Map(['refs/heads/main', 'refs/tags/v1'].map((ref) => [ref, commitId(1)]));
+  const forge = { listRefs: async () => ({ commits }), openPullRequests: async () => [] };
+  const propose = async (_by: unknown, commands: Command[]) => replica.system(...commands);
+  const context = { forges: { clientOf: () => forge }, replica: { state, propose } };
+  const refsOfEvents = async () => {
+    await compareRefs(context as never, repositories.get('app')!, new AbortController().signal);
+    return new Set(
+      repositoryEvents.by.received
+        .of('app')
+        .from()
+        .map(({ ref }) => ref),
+    );
+  };
+  expect(await refsOfEvents()).toEqual(new Set(['refs/heads/main']));
+  commits.set('refs/tags/v2', commitId(1));
+  expect(await refsOfEvents()).toEqual(new Set(['refs/heads/main', 'refs/tags/v2']));
+});
