@@ -28,6 +28,11 @@ export function RunAgain({ job }: { readonly job: JobView }): VNode | null {
   return (
     <Action label="Run again" command={commandOf} run={submit}>
       <p>Submits a copy with your changes. It belongs to no group, pipeline, build or parent.</p>
+      {job.parent !== null && (
+        <p class="notice warn">
+          Another job has written this one. The copy runs with your rights, without the limits of that job or its ref.
+        </p>
+      )}
       <Fields
         spec={{ ...withoutTies(job.spec), project: job.project, ...(reuse && { reuse: { ...reuse, fresh: true } }) }}
       />

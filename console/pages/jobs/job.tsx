@@ -19,6 +19,7 @@ import { State } from '../../ui/state.tsx';
 import { Artifacts } from './artifacts.tsx';
 import { Definition, useDefinition } from './definition.tsx';
 import { Attempts, JobFacts } from './job-facts.tsx';
+import { originOf } from './job-origin.ts';
 
 const TRAIL = [['Jobs', pathTo(['jobs'])]] as const;
 
@@ -141,7 +142,8 @@ function JobActions({ job }: { readonly job: JobView }): VNode | null {
           <p>Starts another attempt of this job. The earlier attempts and their logs are kept.</p>
         </Action>
       )}
-      <RunAgain job={job} />
+      {/* A copy would lose the limits of the ref, such as those of a fork, and the order of deployments. */}
+      {originOf(job).kind === 'submitted' && <RunAgain job={job} />}
       {finalAt === null && (
         <Action
           label="Cancel"

@@ -334,7 +334,10 @@ export function findNewerPipeline(state: Pick<ClusterState, 'of'>, pipeline: Pip
   for (const other of state.of(GitlabTables).pipelines.by.repository.of(repository).before().take(LIMITS.listMax)) {
     if (other.id === pipeline.id) break;
     const isPush = other.source !== 'merge_request_event' && !other.localChanges;
-    if (isPush && other.project === project && other.ref === ref) return other.commit === commit ? undefined : other;
+    if (!isPush || other.project !== project || other.ref !== ref) continue;
+    if (other.commit !== commit) return other;
+    // A working copy can lag behind its forge, so its run does not show that the ref is back at this commit.
+    if (other.event !== undefined || pipeline.event === undefined) return undefined;
   }
   return undefined;
 }

@@ -53,7 +53,7 @@ export function decidePlay(
   const played = { ...decisions.played };
   for (const { path, generation, resetWith } of jobs) {
     const kept = (resetWith ?? []).filter(({ key }) => !variables.some((given) => given.key === key));
-    played[hashJobPath(path)] = { generation, variables: [...kept, ...variables], isByName: true };
+    played[hashJobPath(path)] = { generation, variables: [...kept, ...variables], byNameAt: Date.now() };
   }
   return { decisions: { ...decisions, played }, jobs: jobs.map(fullName) };
 }
@@ -77,7 +77,7 @@ export function decideRetry(run: Run, given: readonly string[] | null, level: nu
   const selected = new Set(given === null ? failed : given.flatMap((name) => retryableJobs(state, name)));
   for (const { child } of selected) if (child !== null) for (const inner of allJobs(child)) selected.delete(inner);
   const jobs = [...selected];
-  const repeated = withNextGeneration(run.decisions, jobs, given === null ? {} : { isByName: true });
+  const repeated = withNextGeneration(run.decisions, jobs, given === null ? {} : { byNameAt: Date.now() });
   const withResets = given === null ? withManualJobsReset(repeated, jobs) : repeated;
   const decisions = canReset ? withResets : { retried: withResets.retried, played: withResets.played };
   const names = new Set(jobs.map(fullName));
@@ -102,7 +102,7 @@ export function resetJobs(before: PipelineState, after: PipelineState): readonly
 function withNextGeneration(
   decisions: Decisions,
   jobs: readonly PipelineJobState[],
-  how: { readonly isByName?: true },
+  how: { readonly byNameAt?: number },
 ): Decisions {
   const retried = { ...decisions.retried };
   const played = { ...decisions.played };

@@ -15,8 +15,6 @@ import type { StoredRun } from './stored-run.ts';
 // group runs them in that order. Only a job that waits for a time, as after the loss of its machine, can be passed in
 // its group. It is cancelled by whichever of the two pipelines notices the other.
 
-type JobPath = PipelineJobState['path'];
-
 /** A job that deploys another commit of the same ref to the same environment. */
 interface OtherDeployment {
   readonly isNewer: boolean;
@@ -26,14 +24,13 @@ interface OtherDeployment {
 
 interface Deployment {
   readonly environment: string;
-  readonly path: JobPath;
   /** Whether the environment is that of a trigger job above it. Such a job may be one step of the deployment. */
   readonly isInherited: boolean;
   /**
-   * The job itself or a trigger job above it, if a user has started that by its name. This may be a rollback, so it may
-   * follow the newer deployments that were submitted before it.
+   * When a user has started the job or a trigger job above it by name, in milliseconds, or 0. This may be a rollback, so
+   * it may follow the newer deployments that were submitted before then.
    */
-  readonly requested: JobPath | undefined;
+  readonly requestedAt: number;
 }
 
 /** Orders one deployment among the other deployments to its environment. */
@@ -53,13 +50,10 @@ export class DeploymentOrder {
     const environment = planned.environment?.name ?? (trigger && deploymentOf(trigger.spec));
     if (environment === undefined) return null;
     // The name of a trigger job stands for the jobs of its child too, until one of these is retried again.
-    const isByName = (named: JobPath): boolean => {
-      const play = run.decisions.played[hashJobPath(named)];
-      return play?.isByName === true && play.generation === generation;
-    };
-    const requested = planned.when === 'manual' ? path : ancestry.findLast(isByName);
+    const plays = ancestry.map((named) => run.decisions.played[hashJobPath(named)]);
+    const requestedAt = Math.max(...plays.map((play) => (play?.generation === generation ? (play.byNameAt ?? 0) : 0)));
     const isInherited = trigger !== undefined && deploymentOf(trigger.spec) === shorten(environment);
-    return new DeploymentOrder(run, { environment, path, isInherited, requested });
+    return new DeploymentOrder(run, { environment, isInherited, requestedAt });
   }
 
   private constructor(run: StoredRun, deployment: Deployment) {
@@ -69,8 +63,7 @@ export class DeploymentOrder {
 
   /** @throws Rejection `wrongState` if the deployment is outdated */
   async expectLatest(): Promise<void> {
-    const { environment, path, requested } = this.#deployment;
-    if (requested?.length === path.length) return;
+    const { environment } = this.#deployment;
     const newer = (await this.#findOthers()).find(({ isNewer }) => isNewer);
     if (newer === undefined) return;
     const commit = newer.commit?.slice(0, SHORT_COMMIT_LENGTH);
@@ -90,7 +83,7 @@ export class DeploymentOrder {
   /** Returns the deployments of other commits that wait or have started, except those that a rollback undoes. */
   async #findOthers(): Promise<readonly OtherDeployment[]> {
     const { client, group } = this.#run;
-    const { environment, isInherited, requested } = this.#deployment;
+    const { environment, isInherited, requestedAt } = this.#deployment;
     const own = await client.pipelines.get(group.id);
     const query = { project: own.project, origin: own.origin ?? undefined, limit: LIMITS.listMax };
     const label = [`${ENVIRONMENT_LABELS.name}=${shorten(environment)}`];
@@ -104,8 +97,7 @@ export class DeploymentOrder {
         if (isDeployment(job) && (hasStarted(job) || (!isInherited && !isFinalView(job))))
           found.push({ isNewer, commit, job });
     }
-    const requestedAt = (requested && this.#run.submittedJob(requested)?.submittedAt) ?? '';
-    return found.filter(({ isNewer, job }) => !isNewer || job.submittedAt > requestedAt);
+    return found.filter(({ isNewer, job }) => !isNewer || Date.parse(job.submittedAt) > requestedAt);
   }
 }
 

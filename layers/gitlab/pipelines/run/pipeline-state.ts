@@ -64,8 +64,8 @@ export interface Decisions {
 interface Play {
   readonly generation: number;
   readonly variables: readonly CiVariable[];
-  /** Set if a user has played or retried this job by its name. */
-  readonly isByName?: true;
+  /** When a user has played or retried this job by its name, in milliseconds. */
+  readonly byNameAt?: number;
 }
 
 export const NO_DECISIONS: Decisions = { retried: {}, played: {} };
