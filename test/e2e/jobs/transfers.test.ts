@@ -30,8 +30,13 @@ it('names the caches and artifacts of a job in its log, as the guide shows', asy
 });
 
 it('adds no lines to a log in which a pattern finds the coverage', async () => {
-  const build = { script: 'echo 81.5 | tee result', artifacts: { paths: ['result'] }, coverage: '/[\\d.]+/' };
-  const { path } = await projectFolder({ '.gitlab-ci.yml': JSON.stringify({ build }) });
+  const build = {
+    script: ['echo 81.5 | tee result', 'sh service'],
+    artifacts: { paths: ['result'] },
+    coverage: '/[\\d.]+/',
+  };
+  const service = 'echo "quorate: the service db ended with exit code 1 before the job did"';
+  const { path } = await projectFolder({ '.gitlab-ci.yml': JSON.stringify({ build }), service });
   const { stdout } = await quorate('pipeline', 'run', '-C', path, '--json');
   expect(JSON.parse(stdout).pipeline.jobs).toMatchObject([{ coverage: 81.5 }]);
 });

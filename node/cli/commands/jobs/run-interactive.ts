@@ -3,6 +3,7 @@ import { shellCode } from '../../../../src/base/shell-code.ts';
 import { shorten } from '../../../../src/base/text.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
+import { UsageError } from '../../../client/usage-error.ts';
 import {
   reservationJobSpec,
   IMAGE_COMMAND,
@@ -21,6 +22,8 @@ export async function runInteractive(
   spec: JobSpec,
   streams: ExecStreams,
 ): Promise<number> {
+  if (typeof spec.retry === 'object' && spec.retry.maxMemory !== undefined)
+    throw new UsageError('--retry-memory cannot be combined with --interactive, because such a job is not retried');
   const { id } = await client.jobs.submit(reservationJobSpec({ name: titleOf(spec), ...spec }));
   const script = [KEEP_ALIVE_SCRIPT, IMAGE_COMMAND, RUN_COMMAND].join('\n');
   return await attachToJob(context, client, id, { command: ['sh', '-c', script, 'sh', ...spec.command], streams });

@@ -410,7 +410,7 @@ chown 1234, 1235, "/srv/x", "$ENV{QUORATE_OUTPUTS}/z" or die`;
       const hungry = ['sh', '-c', `perl -e '$x = "a" x 2**28'; exec "$@"`, 'sh', ...serving('', 2376).command];
       const services = [{ image: 'docker:dind', command: hungry, privileged: true as const }];
       const images = { job: imageOf(system), services: [imageOf(system, { ports: [2376] })] };
-      const { end } = await run({ command: ['true'], services }, { isolation: 'image', images, limits });
+      const { end } = await run({ command: ['sh', '-c', ':'], services }, { isolation: 'image', images, limits });
       expect(end).toMatchObject({ outcome: 'succeeded', reason: expect.stringMatching(/^outOfMemory: /) });
     });
 
