@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { startHere } from '../../support/command-line/command-here.ts';
+import { runQuorate } from '../../support/command-line/command-line.ts';
 import { needs } from '../../support/needs/needs.ts';
 import { useSharedCluster } from '../../support/nodes/use-cluster.ts';
 import { projectFolder } from '../../support/workloads/project-folder.ts';
@@ -53,6 +54,18 @@ it('stores no cache of an attempt whose subprocess was killed', needs('memoryLim
     ...sizes,
   });
   expect(stdout).toBe(`${100 * MIB}\n`);
+});
+
+it('caches no preparation of a test run whose subprocess was killed', needs('memoryLimits'), async () => {
+  const { client } = await connect();
+  const { path } = await projectFolder({ lock: '1' });
+  const env = { QUORATE_URL: client.url, QUORATE_TOKEN: await cluster().adminToken() };
+  const prepare = ['--prepare', 'head -c 100M /dev/zero | tail | wc -c >n', '--lock-file', 'lock'];
+  const tests = ['--retries', '0', '--list', `echo ${100 * MIB}`, '--', 'grep', '{test}', 'n'];
+  const codeWith = async (memory: string) =>
+    (await runQuorate(['test', '--memory', memory, ...prepare, ...tests], { env, cwd: path })).code;
+  expect(await codeWith('64MiB')).toBe(1);
+  expect(await codeWith('256MiB')).toBe(0);
 });
 
 it('gives the jobs of a pipeline their own sizes once the project asks for that', needs('memoryLimits'), async () => {

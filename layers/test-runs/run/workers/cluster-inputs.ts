@@ -6,6 +6,7 @@ import { type BlobName, type Digest, formatName, parseName } from '../../../../s
 import { type Directory, encodeDirectory } from '../../../../src/content/cas/directory.ts';
 import { TreeFolders } from '../../../../src/content/cas/tree.ts';
 import { CACHE_SPACE, CACHE_TTL } from '../../../../src/content/content-name.ts';
+import { ranOutOfMemory } from '../../../../src/jobs/more-memory.ts';
 import { describeEnd } from '../../../../node/client/job-exit.ts';
 import { logLines } from '../../../../node/client/log-lines.ts';
 import { nullOn, retryRequest } from '../../../../node/client/retry-request.ts';
@@ -46,8 +47,8 @@ export async function prepareInputs(request: InputsRequest): Promise<string> {
  */
 async function runPreparation(request: InputsRequest, preparation: PrepareScript): Promise<string> {
   const { client, sources, template, files, signal } = request;
-  const prepare = (script: string, from: string): Promise<string> =>
-    runJob(request, preparingStep(script, files), from);
+  const prepare = async (script: string, from: string): Promise<string> =>
+    (await runJob(request, preparingStep(script, files), from)).root;
   // Installing into an uploaded environment also changes and removes files. The cache holds only added files, so
   // it is not used.
   if (files.corrections.environments.length > 0) return prepare(preparation.script, sources);
@@ -64,7 +65,9 @@ async function runPreparation(request: InputsRequest, preparation: PrepareScript
       : await retryRequest(() => client.names.find(name).catch(nullOn('notFound')), signal);
   const withSources = (added: string): Promise<string> => combineTrees(client, added, sources, 'keep');
   if (cached !== null) return retryRequest(() => withSources(cached.digest), signal);
-  const whole = await prepare(preparation.script, sources);
+  const { root: whole, hasLostProcess } = await runJob(request, preparingStep(preparation.script, files), sources);
+  // Package managers ignore the failure of an optional package, even if it was killed for memory.
+  if (hasLostProcess) return whole;
   return retryRequest(async () => {
     const digest = await combineTrees(client, whole, sources, 'leaveOut');
     await client.names.set({ ...name, digest, content: 'tree', ttl: CACHE_TTL }).catch(nullOn('forbidden'));
@@ -76,7 +79,11 @@ function preparingStep(script: string, { afterPreparing }: SiteRequest['files'])
   return { script: afterPreparing === '' ? script : `(eval ${quote(script)}) || exit\n${afterPreparing}` };
 }
 
-async function runJob(request: InputsRequest, step: TestStep, rootDigest: string): Promise<string> {
+async function runJob(
+  request: InputsRequest,
+  step: TestStep,
+  rootDigest: string,
+): Promise<{ readonly root: string; readonly hasLostProcess: boolean }> {
   const { client, template, signal, onEvent, suite, files } = request;
   const spec = {
     ...template,
@@ -94,7 +101,7 @@ async function runJob(request: InputsRequest, step: TestStep, rootDigest: string
   onEvent({ kind: 'preparing', job: id });
   const job = await retryRequest(() => client.jobs.wait(id, { signal }), signal);
   const result = job.attempts.at(-1)?.outputs?.rootDigest;
-  if (job.state === 'succeeded' && result !== undefined) return result;
+  if (job.state === 'succeeded' && result !== undefined) return { root: result, hasLostProcess: ranOutOfMemory(job) };
   if (job.state !== 'failed') throw new WorkerLost(`the job for preparing ended as ${describeEnd(job)}`);
   const lines = await Array.fromAsync(logLines(client.jobs.logs(id, { tail: SHOWN_LINES, signal })));
   throw new StepFailed(`preparing ${describeEnd(job)}`, lines.flat().join('\n'));
