@@ -1,3 +1,4 @@
+import { nullOn } from '../../../../node/client/retry-request.ts';
 import { isFinalView, type JobView } from '../../../../src/api/views/views.ts';
 import { SHORT_COMMIT_LENGTH } from '../../../../src/api/wording/describe-repository-event.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
@@ -75,9 +76,17 @@ export class DeploymentOrder {
   async withdrawOvertaken(own: JobView): Promise<void> {
     if (isPlaceholder(own)) return;
     for (const { isNewer, job } of await this.#findOthers()) {
-      if (isNewer && canRunAfter(own, job)) return await this.#run.cancelJob(own.id);
-      if (!isNewer && isPostponedBeyond(job, own)) await this.#run.cancelJob(job.id);
+      if (isNewer && canRunAfter(own, job)) return await this.#withdraw(own);
+      if (!isNewer && isPostponedBeyond(job, own)) await this.#withdraw(job);
     }
+  }
+
+  /** Cancels a job unless it has got a machine meanwhile. Half a deployment would be worse than an outdated one. */
+  async #withdraw({ id }: JobView): Promise<void> {
+    await this.#run.client.jobs
+      .cancel(id, { mode: 'queued' })
+      .catch(nullOn('alreadyFinal'))
+      .catch(nullOn('wrongState'));
   }
 
   /** Returns the deployments of other commits that wait or have started, except those that a rollback undoes. */
