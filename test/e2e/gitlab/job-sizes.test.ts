@@ -1,3 +1,5 @@
+import { chmodSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { startHere } from '../../support/command-line/command-here.ts';
 import { runQuorate } from '../../support/command-line/command-line.ts';
@@ -58,12 +60,14 @@ it('stores no cache of an attempt whose subprocess was killed', needs('memoryLim
 
 it('caches no preparation of a test run whose subprocess was killed', needs('memoryLimits'), async () => {
   const { client } = await connect();
-  const { path } = await projectFolder({ lock: '1' });
+  const npm = '#!/bin/sh\nhead -c 100M /dev/zero | tail | wc -c >n';
+  const { path } = await projectFolder({ 'package.json': '{}', 'package-lock.json': '{}', 'bin/npm': npm });
+  chmodSync(join(path, 'bin/npm'), 0o755);
   const env = { QUORATE_URL: client.url, QUORATE_TOKEN: await cluster().adminToken() };
-  const prepare = ['--prepare', 'head -c 100M /dev/zero | tail | wc -c >n', '--lock-file', 'lock'];
+  const prepare = ['--prepare', 'npm ci', '--env', 'PATH=bin:/usr/bin:/bin'];
   const tests = ['--retries', '0', '--list', `echo ${100 * MIB}`, '--', 'grep', '{test}', 'n'];
   const codeWith = async (memory: string) =>
-    (await runQuorate(['test', '--memory', memory, ...prepare, ...tests], { env, cwd: path })).code;
+    (await runQuorate(['test', '-C', path, '--memory', memory, ...prepare, ...tests], { env })).code;
   expect(await codeWith('64MiB')).toBe(1);
   expect(await codeWith('256MiB')).toBe(0);
 });
