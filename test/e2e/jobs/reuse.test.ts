@@ -107,6 +107,16 @@ describe('reuse', needs('sandboxes'), () => {
     expect((await parent()).stdout).not.toBe((await parent()).stdout);
   });
 
+  it("tells a job's child nothing about another job with its name", async () => {
+    const { run } = await team();
+    await run('true', { name: 'release', env: { HIDDEN_NAME: '1' } });
+    const script =
+      'id=$(quorate submit --reuse --name release --cpu 0.1 -- true); quorate wait $id; quorate status $id --json';
+    const { stdout } = await run(script, { reuse: undefined, commandLine: true });
+    expect(stdout).toContain('"new"');
+    expect(stdout).not.toContain('HIDDEN_NAME');
+  });
+
   it('gives the token of a job no other secret and no other job', async () => {
     const { client, run } = await team();
     for (const name of ['OWN', 'OTHER']) await client.secrets.set({ name }, `the value of ${name}`);
