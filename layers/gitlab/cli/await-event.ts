@@ -2,9 +2,12 @@ import { retryRequest } from '../../../node/client/retry-request.ts';
 import { sleep } from '../../../src/async/sleep.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
+import type { PipelineView } from '../api/pipeline-view.ts';
 import type { RepositoryEventView } from '../api/repository-view.ts';
+import { waitsForRoom } from '../rules/pipelines/pipeline.ts';
 
 const POLL_MS = 250;
+const PIPELINE_POLL_MS = 2000;
 
 /**
  * Waits until an event has its pipeline or has ended. It returns one that is still `received` if the forge cannot be
@@ -21,4 +24,14 @@ export async function awaitEvent(
     event = await retryRequest(() => client.call('GET /v1/repository-events/:id', { params: { id: first.id } }));
   }
   return event;
+}
+
+/** Waits until a pipeline has ended, waits for a manual job, or is stuck. */
+export async function awaitPipeline(client: QuorateClient, id: string): Promise<PipelineView> {
+  for (;;) {
+    const pipeline = await retryRequest(() => client.pipelines.get(id));
+    const { status, problem } = pipeline;
+    if (status !== 'running' || (problem !== null && !waitsForRoom(problem))) return pipeline;
+    await sleep(PIPELINE_POLL_MS);
+  }
 }

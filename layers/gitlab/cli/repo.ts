@@ -10,7 +10,7 @@ import {
   type Result,
   table,
 } from '../../../node/cli/index.ts';
-import { retryRequest } from '../../../node/client/retry-request.ts';
+import { nullOn, retryRequest } from '../../../node/client/retry-request.ts';
 import { UsageError } from '../../../node/client/usage-error.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import type { RepositoryEventView, RepositoryView } from '../api/repository-view.ts';
@@ -18,7 +18,7 @@ import { JobStarter } from '../pipelines/run/job-starter.ts';
 import { recordedSourcesOf } from '../pipelines/run/recorded-sources.ts';
 import { StoredRun } from '../pipelines/run/stored-run.ts';
 import { describeEventState, describeEventSubject } from '../../../src/api/wording/describe-repository-event.ts';
-import { awaitEvent } from './await-event.ts';
+import { awaitEvent, awaitPipeline } from './await-event.ts';
 import { connectRepository } from './connect-repository.ts';
 import { follow, ignoringHangups } from './follow.ts';
 import { prepareEvent } from './prepare-event.ts';
@@ -136,11 +136,24 @@ async function runRef(
   const { pipeline } = event;
   if (pipeline === null)
     return { value: { pipeline, event }, note: plain(`quorate: ${describeEventState(event)}`), exitCode: EXIT.failed };
-  const run = await retryRequest(() => StoredRun.open(client, pipeline));
+  const run = await retryRequest(() => StoredRun.open(client, pipeline)).catch(nullOn('forbidden'));
+  if (run === null) return await awaitSummary(client, pipeline);
   const starter = new JobStarter(run, recordedSourcesOf(run.record));
   // The command has started the pipeline, so it also shows the jobs that have ended already.
   const state = run.state();
   const before = { ...state, jobs: state.jobs.map((job) => ({ ...job, view: null, child: null })) };
   const followed = { run, starter, controller: 'cluster', before, required: [], warnings: [] } as const;
   return await follow(context, followed, options);
+}
+
+/** Waits for a pipeline whose jobs the token may not read, as that of a schedule's job may not. */
+async function awaitSummary(client: QuorateClient, id: string): Promise<Result> {
+  const pipeline = await awaitPipeline(client, id);
+  const { status, problem } = pipeline;
+  const note = plain(`pipeline ${id}: ${status === 'running' ? `stuck: ${problem}` : status}`);
+  return {
+    value: { pipeline },
+    note,
+    exitCode: status === 'success' || status === 'skipped' ? EXIT.done : EXIT.failed,
+  };
 }

@@ -193,6 +193,23 @@ describe('a repository of Gitea', { ...needs('gitea', 'sandboxes'), timeout: 240
     );
   });
 
+  it('ends a job that runs a branch as its pipeline ends', async () => {
+    const repo = await connectNew(cluster(), gitea, 'nightly', { check: CHECK });
+    const stateFor = async (result: string) => {
+      await repo.verdictOf(repo.push('work', { result }));
+      const command = ['quorate', 'repo', 'run', repo.name, 'work'];
+      const { id } = await repo.client.jobs.submit({
+        command,
+        access: 'project',
+        commandLine: true,
+        resources: { cpu: 0 },
+      });
+      return (await repo.client.jobs.wait(id)).exitCode;
+    };
+    expect(await stateFor('fail')).toBe(1);
+    expect(await stateFor('pass')).toBe(0);
+  });
+
   it('continues with the token that connects it again', async () => {
     const waiting = { script: 'true', when: 'manual', allow_failure: false };
     const repo = await connectNew(cluster(), gitea, 'owners', { waiting });
