@@ -46,6 +46,14 @@ it('takes a killed subprocess for a lack of memory if the job can get more', nee
   ]);
 });
 
+it('warns if the output of a retry follows that of the killed attempt', needs('memoryLimits'), async () => {
+  const { quorate } = await connect();
+  const sizes = ['--cpu', '0.1', '--memory', '512MiB', '--retry-memory', '1GiB'];
+  const { stdout, stderr } = await quorate('run', ...sizes, '--', 'sh', '-c', `echo row; ${NEEDS_600_MIB}`);
+  expect(stdout).toBe('row\nrow\n');
+  expect(stderr).toContain('the output of attempt 2 follows');
+});
+
 it('stores no cache of an attempt whose subprocess was killed', needs('memoryLimits'), async () => {
   const { client } = await connect();
   const script = 'mkdir -p c; test -e c/n || head -c 100M /dev/zero | tail | wc -c >c/n; cat c/n';

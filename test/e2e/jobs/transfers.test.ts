@@ -31,7 +31,7 @@ it('names the caches and artifacts of a job in its log, as the guide shows', asy
 
 it('adds no lines to a log in which a pattern finds the coverage', async () => {
   const build = {
-    script: ['echo 81.5 | tee result', 'sh service'],
+    script: ['printf 81.5 | tee result', 'sh service'],
     artifacts: { paths: ['result'] },
     coverage: '/[\\d.]+/',
   };

@@ -12,7 +12,7 @@ import type { PipelineRecord } from '../run/record.ts';
 import { startOrder, type Status } from '../run/status.ts';
 
 /** Matches the lines that a machine adds after a job whose service has failed. A pattern could match their numbers. */
-const ABOUT_SERVICES = /^quorate: (?:the service \S+ ended with exit code \d+ before|\S+ led to an earlier service)/;
+const ABOUT_SERVICES = /quorate: (?:the service \S+ ended with exit code \d+ before|\S+ led to an earlier service).*/;
 
 /**
  * The output of `pipeline show --json`, as documented in docs/guides/pipelines.md. Fields with their default value are
@@ -142,8 +142,8 @@ async function readJobCoverage(client: QuorateClient, { planned, view }: Pipelin
   let found: string | undefined;
   try {
     for await (const lines of logLines(client.jobs.logs(view.id))) {
-      for (const line of lines.filter((one) => !ABOUT_SERVICES.test(one))) {
-        const matcher = pattern.matcher(stripVTControlCharacters(line));
+      for (const line of lines) {
+        const matcher = pattern.matcher(stripVTControlCharacters(line).replace(ABOUT_SERVICES, ''));
         while (matcher.find()) found = /\d+(?:\.\d+)?/.exec(matcher.group(matcher.groupCount()) ?? '')?.[0] ?? found;
       }
     }

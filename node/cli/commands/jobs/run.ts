@@ -99,6 +99,7 @@ class ForegroundJob {
   async #showOutput(id: string): Promise<JobView | null> {
     const { stdout, stderr } = this.#context;
     let hasWritten = false;
+    let attempt = 1;
     let final: JobView | null = null;
     const follow = { follow: true, fromAttempt: 1, onFinal: (job: JobView) => void (final = job) };
     // As with a local program, a closed standard output interrupts the job only if the job has written to it.
@@ -108,6 +109,11 @@ class ForegroundJob {
     const stopChecking = stdout.onClosed(onClosed);
     try {
       for await (const chunk of this.#client.jobs.logs(id, { ...follow, signal: this.#detach.signal })) {
+        if (chunk.attempt > attempt && hasWritten)
+          await stderr.write(
+            `quorate: warning: the output of attempt ${chunk.attempt} follows that of an earlier one\n`,
+          );
+        attempt = chunk.attempt;
         await (chunk.stream === 'stdout' ? stdout : stderr).write(chunk.data);
         hasWritten ||= chunk.stream === 'stdout';
         if (stdout.closed) onClosed();
