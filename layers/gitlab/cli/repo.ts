@@ -146,7 +146,7 @@ async function runRef(
   return await follow(context, followed, options);
 }
 
-/** Waits for a pipeline whose jobs the token may not read, as that of a schedule's job may not. */
+/** Waits for a pipeline by polling its status. The token of a job may read that, but not the pipeline's jobs. */
 async function awaitSummary(client: QuorateClient, id: string): Promise<Result> {
   const pipeline = await awaitPipeline(client, id);
   const { status, problem } = pipeline;

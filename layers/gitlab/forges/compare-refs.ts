@@ -63,7 +63,10 @@ async function readRefs(forge: ForgeClient, signal: AbortSignal): Promise<Refs> 
   return refs;
 }
 
-/** @throws OutsideFailure */
+/**
+ * Returns the open pull requests of a repository.
+ * @throws OutsideFailure
+ */
 export async function readPullRequests(
   forge: ForgeClient,
   signal: AbortSignal,

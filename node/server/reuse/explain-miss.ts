@@ -20,7 +20,7 @@ export interface ExplainMissDependencies {
  * the last run on any branch or with that of a protected ref, whichever is more alike.
  */
 export async function explainNewKey(dependencies: ExplainMissDependencies, run: KeyedRun): Promise<Miss> {
-  // The parent of a job can read this, but may not be allowed to read other jobs with the same name.
+  // The parent of a job can read its explanation, but may not be allowed to read other jobs with the same name.
   if (run.job.plan.parent !== null) return { cause: 'new' };
   const compared = await Promise.all(
     (await dependencies.runs.withName(run.job)).map(async (earlier) => ({

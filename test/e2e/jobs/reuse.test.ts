@@ -107,7 +107,7 @@ describe('reuse', needs('sandboxes'), () => {
     expect((await parent()).stdout).not.toBe((await parent()).stdout);
   });
 
-  it("tells a job's child nothing about another job with its name", async () => {
+  it("does not compare a job's child with another job of the same name", async () => {
     const { run } = await team();
     await run('true', { name: 'release', env: { HIDDEN_NAME: '1' } });
     const script =
