@@ -17,15 +17,17 @@ type Refs = ReadonlyMap<string, RefPosition>;
 const EVENTS_AT_ONCE = LIMITS.repositoryBacklog / 2;
 
 /**
- * Compares all refs of a repository with the forge, and makes an event of each difference. The first comparison only
- * records the refs, so that connecting a repository starts nothing.
+ * Compares all refs of a repository with the forge, and makes an event of each difference. If connecting was interrupted
+ * before it had recorded the refs, this only records them, so that old commits start nothing.
  * @throws OutsideFailure
  */
 export async function compareRefs(context: ForgeContext, repository: Repository, signal: AbortSignal): Promise<void> {
-  const { id, knowsRefs, isRestored } = repository;
+  const { id, isRestored } = repository;
   const current = await readRefs(context.forges.clientOf(repository), signal);
-  if (!knowsRefs) return await recordRefs(context, id, current);
-  const heads = context.replica.state.of(GitlabTables).repositoryHeads.by.repository.of(id).from();
+  const { repositories, repositoryHeads } = context.replica.state.of(GitlabTables);
+  // Connecting may have ended during the request, and then the answer may contain a push that has followed it.
+  if (repositories.get(id)?.knowsRefs !== true) return await recordRefs(context, id, current);
+  const heads = repositoryHeads.by.repository.of(id).from();
   const known = new Map(heads.map((head) => [head.ref, head]));
   // Without room for its head, a new ref would fail again in every comparison. Its delivery has shown the reason.
   const hasRoom = refuseMoreRefs(context.replica.state, repository, 1) === null;
@@ -50,8 +52,11 @@ export async function compareRefs(context: ForgeContext, repository: Repository,
   if (events.length > 0) await propose(context, events);
 }
 
-/** Returns the open pull requests, and then the branches and tags. A push must find the pull requests of its branch. */
-async function readRefs(forge: ForgeClient, signal: AbortSignal): Promise<Refs> {
+/**
+ * Returns the open pull requests, and then the branches and tags. A push must find the pull requests of its branch.
+ * @throws OutsideFailure
+ */
+export async function readRefs(forge: ForgeClient, signal: AbortSignal): Promise<Refs> {
   const { commits } = await forge.listRefs(['refs/heads/', 'refs/tags/'], signal);
   const requests = await readPullRequests(forge, signal);
   const refs = new Map<string, RefPosition>();
@@ -63,14 +68,7 @@ async function readRefs(forge: ForgeClient, signal: AbortSignal): Promise<Refs> 
   return refs;
 }
 
-/**
- * Returns the open pull requests of a repository.
- * @throws OutsideFailure
- */
-export async function readPullRequests(
-  forge: ForgeClient,
-  signal: AbortSignal,
-): ReturnType<ForgeClient['openPullRequests']> {
+async function readPullRequests(forge: ForgeClient, signal: AbortSignal): ReturnType<ForgeClient['openPullRequests']> {
   // Gitea answers with 404 if the repository is empty or has no pull requests.
   return await forge.openPullRequests(signal).catch((error: unknown) => {
     if (error instanceof OutsideFailure && error.status === 404) return [];
@@ -78,7 +76,11 @@ export async function readPullRequests(
   });
 }
 
-async function recordRefs(context: ForgeContext, id: string, refs: Refs): Promise<void> {
+/**
+ * Records refs as known, without starting their pipelines.
+ * @throws OutsideFailure
+ */
+export async function recordRefs(context: ForgeContext, id: string, refs: Refs): Promise<void> {
   const all = Array.from(refs, ([ref, position]) => ({ ref, ...position }));
   do {
     const heads = all.splice(0, LIMITS.listMax);

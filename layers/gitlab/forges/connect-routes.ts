@@ -14,7 +14,7 @@ import { type ConnectedRepositoryView, type repositoryRequest, toRepositoryView 
 import { forgeSecretsName, type Repository, type RepositoryAddress } from '../rules/forges/repository.ts';
 import { allowsHost, hostNotAllowed } from '../rules/pipelines/pipeline-settings.ts';
 import { GitlabTables } from '../state/tables.ts';
-import { readPullRequests } from './compare-refs.ts';
+import { readRefs, recordRefs } from './compare-refs.ts';
 import { describeFailure } from './forge-access.ts';
 import { ForgeClient, type RepositoryFacts } from './forge-client.ts';
 import type { ForgeContext } from './forge-context.ts';
@@ -44,11 +44,12 @@ export function connectRoutes(context: ForgeContext): readonly HttpRoute[] {
 }
 
 async function connect(
-  { core, sealer, forges }: ForgeContext,
+  context: ForgeContext,
   identity: Identity,
   request: ConnectRequest,
   signal: AbortSignal,
 ): Promise<ConnectedRepositoryView> {
+  const { core, sealer, forges } = context;
   const { project, url, token, forge: givenForge, ca: givenCa, clusterUrl: givenUrl, settings } = request;
   const known = await core.state.read('linearizable', (state) => findConnection(state, identity, request));
   const clusterUrl = givenUrl ?? known?.clusterUrl;
@@ -59,6 +60,7 @@ async function connect(
   const address: RepositoryAddress = { forge, url: known?.url ?? url, ...(ca !== undefined && { ca }) };
   const client = new ForgeClient(address, token);
   const { default_branch: defaultBranch } = await checkToken(client, signal);
+  const refs = await readRefs(client, signal).catch(refuseToken);
   const isDefaultBranchProtected = await client.isProtected(defaultBranch, signal).catch(refuseToken);
 
   const id = known?.id ?? newId();
@@ -82,6 +84,9 @@ async function connect(
       readRepository(state, id, () => true),
     ),
   );
+  // Every push after the answer must count as new, even if its delivery is lost. If there are too many refs to record,
+  // the leader's first comparison reports that.
+  if (known?.knowsRefs !== true) await problemOf(() => recordRefs(context, id, refs));
 
   const webhookUrl = clusterUrl + webhookPath(id);
   const problem = await problemOf(async () => {
@@ -117,13 +122,11 @@ function findConnection(
 }
 
 /**
- * Checks that a token can do all that the cluster needs.
+ * Checks that a token can read the repository and post statuses.
  * @throws Rejection `invalidRequest`
  */
 async function checkToken(client: ForgeClient, signal: AbortSignal): Promise<RepositoryFacts> {
   const facts = await client.describe(signal).catch(refuseToken);
-  await client.listRefs(['HEAD'], signal).catch(refuseToken);
-  await readPullRequests(client, signal).catch(refuseToken);
   // Both forges check the permission first, and then find that this commit does not exist.
   const probe = { context: 'quorate', state: 'pending', description: '', page: '' } as const;
   const refusal = await client.postStatus('0'.repeat(40), probe, 'https://localhost', signal).then(
@@ -141,7 +144,7 @@ function refuseToken(error: unknown): never {
   throw new Rejection('invalidRequest', describeFailure(error));
 }
 
-/** Runs a step that a user can also do at the forge, and returns why it has failed, or null. */
+/** Runs a step without which the connection still works, and returns why it has failed, or null. */
 async function problemOf(step: () => Promise<void>): Promise<string | null> {
   try {
     await step();

@@ -184,7 +184,7 @@ export const disconnectRepository = defineLogCommand({
   },
 });
 
-/** Records refs that start no pipeline, such as those from before the connection. The leader proposes this. */
+/** Records refs that start no pipeline, such as those from before the connection. */
 export const noteRepositoryRefs = defineLogCommand({
   kind: 'noteRepositoryRefs',
   fields: {

@@ -47,3 +47,31 @@ it('runs the pushes and pull requests of GitHub, each once', needs('githubDescri
   ]);
   expect(github.violations).toEqual([]);
 });
+
+it(
+  'runs a push right after connecting, although its delivery is lost',
+  needs('githubDescription', 'sandboxes'),
+  async () => {
+    const github = await startGithub();
+    await cluster().untilOffered('sandbox');
+    const { quorate } = await createTeam(cluster(), 'early', github.url);
+    const copy = await projectFolder({ '.gitlab-ci.yml': JSON.stringify({ check: CHECK }), result: 'pass' });
+    const old = copy.commit();
+    copy.git('push', github.folder, 'main');
+    copy.write({ other: '' });
+    const commit = copy.commit();
+    const connect = () =>
+      quorate(['repo', 'connect', github.url, '--forge', 'github', '--cpu', '0.1', '--json'], `${TOKEN}\n`);
+
+    expect((await connect()).code).toBe(0);
+    // The mock runs in this process, so it answers no request until the push has ended.
+    copy.git('push', github.folder, 'main:work');
+    // Connecting again compares the refs at once.
+    expect((await connect()).code).toBe(0);
+
+    await waitUntil('the status', () => github.statusesOf(commit)['quorate'] === 'success' || null, {
+      timeoutMs: 100_000,
+    });
+    expect(github.statusesOf(old)).toEqual({});
+  },
+);

@@ -107,6 +107,7 @@ export async function startGithub() {
     },
     'get /hooks': () => [200, hooks],
     'post /hooks': (_, body) => [201, hooks[hooks.push({ ...example('hook'), ...body }) - 1]],
+    'delete /hooks/{hook_id}': () => (hooks.shift(), [204]),
   };
 
   const serveApi = (request: IncomingMessage, path: string, sent: Buffer): Answer => {
