@@ -144,9 +144,7 @@ export class PeerAnswers {
           isAble: (await this.#dependencies.bucket()?.rewriteJournal(request.lost)) ?? false,
         });
       case 'giveResult':
-        await (
-          await this.#dependencies.results()
-        ).put(request.key, request.bytes, request.isSynced ? 'synced' : 'gathered');
+        await (await this.#dependencies.results()).put(request.key, request.bytes);
         return NOTHING;
       default:
         return unreachable(request);

@@ -16,8 +16,7 @@ import { parseDuration } from '../base/units.ts';
  * - If an equal job is under way, the job waits for that one, and is then looked up again.
  *
  * The store of results maps a key to the job that last ran with it. That job's record alone decides whether there is a
- * result to reuse, so a hit always has a source that has succeeded with the same key. If the entry of a later run is
- * lost, however, a branch can get the earlier result of a protected ref again.
+ * result to reuse, so a hit always has a source that has succeeded with the same key.
  */
 
 export const reuseSchema = z

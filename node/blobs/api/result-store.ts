@@ -22,12 +22,6 @@ export interface LocalResult {
   readonly isNearlyFull: boolean;
 }
 
-/**
- * When a new result reaches the disk. A replacement is always `synced`. A caller asks for that if the new result
- * overrules one with another key.
- */
-export type ResultWrite = 'gathered' | 'synced';
-
 /** The cluster's table of results, which `ProjectResults` implements. */
 export interface ResultStore {
   /** Returns a result, or null if no reachable member has it, or if it may have been replaced or discarded. */
@@ -36,7 +30,7 @@ export interface ResultStore {
    * Stores a result, and replaces any earlier one.
    * @throws as `BlobDurability.expectCopies` and `ReadDiscards`
    */
-  put(name: ResultName, bytes: Uint8Array, write?: ResultWrite): Promise<void>;
+  put(name: ResultName, bytes: Uint8Array): Promise<void>;
 }
 
 /**

@@ -221,8 +221,7 @@ export const SHORT_PROTOCOL = new MemberProtocol([
     // Versions before 0.6 send only the bytes. `LocalResult` explains the other fields.
     z.object({ bytes: bytes.nullable(), isCurrent: z.boolean().optional(), isNearlyFull: z.boolean().optional() }),
   ),
-  /** `isSynced` is sent only for the results of jobs, which need level 6. */
-  defineCall('giveResult', z.object({ key: resultKey, bytes, isSynced: z.boolean().optional() }), empty),
+  defineCall('giveResult', z.object({ key: resultKey, bytes }), empty),
   /** Reports the holders that a write of a result has missed. This request needs the feature `missedResults`. */
   defineCall('noteMissedResult', z.object({ members: z.array(nodeId).max(LIMITS.members).readonly() }), empty),
   /** Reads the receiver's mark for a member (`MissedWrites`). This request needs the feature `missedResults`. */

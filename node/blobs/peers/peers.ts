@@ -13,7 +13,7 @@ import {
 } from '../api/blob-store.ts';
 import type { MirroredContent } from '../api/registry-mirror.ts';
 import type { BlobRange } from '../bytes/blob-bytes.ts';
-import type { LocalResult, ResultWrite } from '../api/result-store.ts';
+import type { LocalResult } from '../api/result-store.ts';
 import {
   type Append,
   type Appended,
@@ -301,9 +301,8 @@ export class Peers {
     return { bytes, isCurrent, isNearlyFull };
   }
 
-  async pushResult(at: NodeId, key: string, bytes: Uint8Array, write?: ResultWrite): Promise<void> {
-    const request = { kind: 'giveResult', key, bytes, ...(write === 'synced' && { isSynced: true }) } as const;
-    await this.#network.request(at, SHORT_PROTOCOL.encode(request), this.#stallMs);
+  async pushResult(at: NodeId, key: string, bytes: Uint8Array): Promise<void> {
+    await this.#network.request(at, SHORT_PROTOCOL.encode({ kind: 'giveResult', key, bytes }), this.#stallMs);
   }
 
   async noteMissedResult(at: NodeId, members: readonly NodeId[]): Promise<void> {

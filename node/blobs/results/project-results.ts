@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import { Lease } from '../../../src/async/lease.ts';
 import { Fault } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
-import type { ReadDiscards, ResultLookUp, ResultName, ResultStore, ResultWrite } from '../api/result-store.ts';
+import type { ReadDiscards, ResultLookUp, ResultName, ResultStore } from '../api/result-store.ts';
 import type { Results } from './results.ts';
 
 export interface ProjectResultsDependencies {
@@ -43,8 +43,8 @@ export class ProjectResults implements ResultStore {
     return key === null ? null : await this.#results.get(key, lookUp);
   }
 
-  async put(name: ResultName, bytes: Uint8Array, write?: ResultWrite): Promise<void> {
-    await this.#results.put(await this.keyOf(name), bytes, write);
+  async put(name: ResultName, bytes: Uint8Array): Promise<void> {
+    await this.#results.put(await this.keyOf(name), bytes);
   }
 
   /**

@@ -4,7 +4,6 @@ import { Fault } from '../../../src/base/errors.ts';
 import { type Database, openDatabase } from '../../platform/fs/database.ts';
 import { ALL_TABLES, checkBeforeOpening, isCorrupt } from '../../platform/leveldb/check-database.ts';
 import { DatabaseWatch } from '../../platform/leveldb/database-watch.ts';
-import type { ResultWrite } from '../api/result-store.ts';
 
 export interface ResultDatabaseOptions {
   /** Maximum number of results; the least recently used ones are dropped first. */
@@ -39,7 +38,6 @@ interface Change {
   readonly key: string;
   readonly row: Row | null;
   readonly before: Row | null;
-  mustSync?: true;
   /** Set if the write of the change has failed. */
   isLost?: true;
 }
@@ -140,13 +138,12 @@ export class ResultDatabase {
    * Stores a result. If it replaces a different one, it is synced, so that a crash cannot bring that one back.
    * @throws Fault `diskFailed` if the earlier result remains
    */
-  async put(key: string, bytes: Uint8Array, write: ResultWrite = 'gathered'): Promise<void> {
+  async put(key: string, bytes: Uint8Array): Promise<void> {
     if (this.#discarding !== null) return;
     const before = this.#read(key);
     // The bytes are copied, because they may be a view of a large buffer, or of a buffer that is reused.
     const change = this.#change(key, { lastUse: this.#now(), bytes: new Uint8Array(bytes) }, before);
-    if (write === 'synced') change.mustSync = true;
-    if (change.mustSync || (isReplacement(change) && !this.#isOnlyGathered(key))) await this.#writeNow(change);
+    if (isReplacement(change) && !this.#isOnlyGathered(key)) await this.#writeReplacement(change);
     if (this.#gatheredBytes >= GATHERED.bytes) await this.#written;
     if (this.#discarding !== null || !this.#isOverLimit()) return;
     await (this.#dropping ??= this.#dropOldest().finally(() => (this.#dropping = null)));
@@ -183,7 +180,7 @@ export class ResultDatabase {
     return this.#gathered.find((change) => change.key === key)?.before === null;
   }
 
-  async #writeNow(change: Change): Promise<void> {
+  async #writeReplacement(change: Change): Promise<void> {
     await this.#flush();
     if (change.isLost) throw new Fault('diskFailed', `the result ${change.key} could not be replaced`);
   }
@@ -240,8 +237,7 @@ export class ResultDatabase {
     try {
       const version = this.#options.hasChecksums?.() === true ? VERSIONS.checked : VERSIONS.plain;
       const operations = changes.flatMap((change) => operationsOf(change, version));
-      const sync = changes.some((change) => change.mustSync || isReplacement(change));
-      if (changes.length > 0) await this.#database.batch(operations, { sync });
+      if (changes.length > 0) await this.#database.batch(operations, { sync: changes.some(isReplacement) });
     } catch (error) {
       for (const change of changes) {
         change.isLost = true;

@@ -1,5 +1,5 @@
 import type { Logger } from 'pino';
-import type { LocalResult, ResultWrite } from '../api/result-store.ts';
+import type { LocalResult } from '../api/result-store.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { MissedWrites } from './missed-writes.ts';
 import { ResultDatabase, type ResultDatabaseOptions } from './result-database.ts';
@@ -56,9 +56,9 @@ export class ResultTable {
   }
 
   /** @throws as `ResultDatabase.put` */
-  async put(key: string, bytes: Uint8Array, write?: ResultWrite): Promise<void> {
+  async put(key: string, bytes: Uint8Array): Promise<void> {
     const [database] = await Promise.all([this.#open(), this.missed.readFirstMarks()]);
-    await database.put(key, bytes, write);
+    await database.put(key, bytes);
   }
 
   /**

@@ -2,7 +2,7 @@ import type { LRUCache } from 'lru-cache';
 import type { NodeId } from '../../../src/base/ids.ts';
 import { rankHolders } from '../../../src/content/cas/placement.ts';
 import { createLru } from '../../platform/lru.ts';
-import type { LocalResult, ResultLookUp, ResultWrite } from '../api/result-store.ts';
+import type { LocalResult, ResultLookUp } from '../api/result-store.ts';
 import type { BlobLimits } from '../bytes/limits.ts';
 import type { BlobDurability } from '../cluster/blob-durability.ts';
 import type { Holders } from '../peers/holders.ts';
@@ -68,7 +68,7 @@ export class Results {
    * Stores a result on its holders.
    * @throws as `BlobDurability.expectCopies`
    */
-  async put(key: string, bytes: Uint8Array, write?: ResultWrite): Promise<void> {
+  async put(key: string, bytes: Uint8Array): Promise<void> {
     const { self, table, peers, holders, durability } = this.#dependencies;
     this.#misses.delete(key);
     const left = [...ranked(key, holders.accepting())];
@@ -76,7 +76,7 @@ export class Results {
     const stored: NodeId[] = [];
     while (stored.length < holders.resultCopies && left.length > 0) {
       const writes = left.splice(0, holders.resultCopies - stored.length).map(async (id) => {
-        await (id === self ? table.put(key, bytes, write) : peers.pushResult(id, key, bytes, write));
+        await (id === self ? table.put(key, bytes) : peers.pushResult(id, key, bytes));
         stored.push(id);
       });
       for (const write of await Promise.allSettled(writes)) {

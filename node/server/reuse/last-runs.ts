@@ -19,16 +19,18 @@ export interface KeyedRun {
   readonly key: ResultKey;
 }
 
-interface Entry {
-  /** The `readAt` of the run's key, by which entries of different sections are ordered. */
-  readonly readAt: number;
-  /** Null if the job was deleted or retried, or is not known for certain. */
-  readonly run: KeyedRun | null;
-}
+/** The sections whose jobs may reuse a run of each section. */
+const READERS: Readonly<Record<CacheSection, readonly CacheSection[]>> = {
+  protected: ['protected', 'unprotected'],
+  unprotected: ['unprotected'],
+};
 
 /**
  * Remembers which job last ran with each key, and with each name. The entries are in the store of results that build
  * tools use too, and are evicted and discarded with theirs (docs/internals/formats.md#the-results-of-jobs).
+ *
+ * A look-up of a key reads one entry, that of its own section, and a run replaces the entry of each section that may
+ * reuse it. So the loss of an entry causes a miss, and never uncovers the result that it had replaced.
  *
  * An entry is only a hint: the job that it names is returned only if its own record has the right project and section.
  */
@@ -47,14 +49,15 @@ export class LastRuns {
    * failed.
    */
   async withKey(job: Job, key: ResultKey): Promise<KeyedRun | null> {
-    const [last] = await this.#read(job, ['key', key.hash]);
-    const run = last?.run ?? null;
+    const run = await this.#read(job, sectionOf(job), ['key', key.hash]);
     return run?.key.hash === key.hash && trustsCachesOf(job, run.job) && trustsRefOf(job, run.job) ? run : null;
   }
 
   /** Returns the last run with the job's name in each section that the job may read, the latest first. */
   async withName(job: Job): Promise<readonly KeyedRun[]> {
-    return (await this.#read(job, nameOf(job))).flatMap(({ run }) => run ?? []);
+    const sections = READ_SECTIONS[sectionOf(job)];
+    const runs = await Promise.all(sections.map((section) => this.#read(job, section, nameOf(job))));
+    return runs.filter((run) => run !== null).toSorted((a, b) => b.key.readAt - a.key.readAt);
   }
 
   /**
@@ -62,32 +65,21 @@ export class LastRuns {
    * @throws as `ResultStore.put`
    */
   async record(job: Job, key: ResultKey): Promise<void> {
-    const { store } = this.#dependencies;
-    const value = Buffer.from(`${job.id} ${key.readAt}`);
-    await Promise.all([
-      // A crash must not bring back the result of another section that this run overrules.
-      store.put(entryName(job, sectionOf(job), ['key', key.hash]), value, 'synced'),
-      store.put(entryName(job, sectionOf(job), nameOf(job)), value),
-    ]);
+    const names = [
+      ...READERS[sectionOf(job)].map((section) => entryName(job, section, ['key', key.hash])),
+      entryName(job, sectionOf(job), nameOf(job)),
+    ];
+    await Promise.all(names.map((name) => this.#dependencies.store.put(name, Buffer.from(job.id))));
   }
 
-  /** Returns the entries of the sections that a job may read, the latest first. */
-  async #read(reader: Job, subject: readonly string[]): Promise<readonly Entry[]> {
+  /** Returns the run that an entry names, or null if its job was deleted or retried, or is not known for certain. */
+  async #read(reader: Job, section: CacheSection, subject: readonly string[]): Promise<KeyedRun | null> {
     const { store, jobs } = this.#dependencies;
-    const readSection = async (section: CacheSection): Promise<readonly Entry[]> => {
-      const name = entryName(reader, section, subject);
-      if ((await store.get(name, 'any')) === null) return [];
-      const bytes = await store.get(name);
-      // The members do not agree on the entry, as during a restart. It may be the latest.
-      if (bytes === null) return [{ readAt: Number.MAX_SAFE_INTEGER, run: null }];
-      const [id, readAt] = Buffer.from(bytes).toString().split(' ');
-      const job = await jobs.find(id as JobId);
-      const isOfSection = job?.plan.project === reader.plan.project && sectionOf(job) === section;
-      const key = isOfSection ? resultKeyOf(job) : undefined;
-      return [{ readAt: Number(readAt), run: isOfSection && key !== undefined ? { job, key } : null }];
-    };
-    const entries = await Promise.all(READ_SECTIONS[sectionOf(reader)].map(readSection));
-    return entries.flat().toSorted((a, b) => b.readAt - a.readAt);
+    const bytes = await store.get(entryName(reader, section, subject));
+    const job = bytes === null ? null : await jobs.find(Buffer.from(bytes).toString() as JobId);
+    if (job?.plan.project !== reader.plan.project || !READ_SECTIONS[section].includes(sectionOf(job))) return null;
+    const key = resultKeyOf(job);
+    return key === undefined ? null : { job, key };
   }
 }
 

@@ -66,13 +66,6 @@ test('a replacement is synced before it is acknowledged, and fails if the earlie
   await expect(table.put(keyOf(1), Uint8Array.of(3))).rejects.toMatchObject({ code: 'diskFailed' });
 });
 
-test('a new result is synced on request', async () => {
-  const table = await openTable(await tempFolder());
-  const writes = watchWrites();
-  await table.put(keyOf(1), Uint8Array.of(1), 'synced');
-  expect(writes).toHaveBeenCalledExactlyOnceWith(expect.anything(), { sync: true });
-});
-
 describe('costs', () => {
   test('results are found at once, and share one write', async () => {
     const folder = await tempFolder();
