@@ -100,7 +100,7 @@ export const FEATURES = {
   'spec.logTransfers': 6,
   /** A job that has run out of memory can be retried with more. */
   memoryRetries: 6,
-  /** The reason why no runner is large enough has sizes with units. */
+  /** The reason why no runner is large enough has units. */
   sizesInRefusals: 6,
   /** A job gets only some files of its input tree. */
   'spec.inputs.only': 6,

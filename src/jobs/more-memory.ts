@@ -1,6 +1,5 @@
 import { LIMITS } from '../base/limits.ts';
 import { parseSize } from '../base/units.ts';
-import { deploymentOf } from './debug-copy.ts';
 import type { AttemptEnd, EndedAttempt } from './job.ts';
 import type { JobSpec } from './spec.ts';
 
@@ -39,13 +38,11 @@ export function specWithRaisedMemory(spec: JobSpec, past: readonly EndedAttempt[
 
 /**
  * Returns the most memory with which a job is retried, or undefined if it is not retried with more.
- * @param ofQueue the maximum for the jobs of its queue that name none. It repeats no deployment
+ * @param byDefault the maximum if the job names none
  */
-export function maxMemoryOf(spec: JobSpec, ofQueue: number | undefined): number | undefined {
-  const { retry } = spec;
+export function maxMemoryOf({ retry }: JobSpec, byDefault: number | undefined): number | undefined {
   if (retry === 'never') return undefined;
-  if (retry?.maxMemory !== undefined) return parseSize(retry.maxMemory);
-  return deploymentOf(spec) === undefined ? ofQueue : undefined;
+  return retry?.maxMemory === undefined ? byDefault : parseSize(retry.maxMemory);
 }
 
 /** Returns the memory that a spec allows an attempt: the larger of its request and its limit, or 0 if it has neither. */

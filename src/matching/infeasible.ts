@@ -104,8 +104,9 @@ export function whyInfeasible(
     if (amount <= most) continue;
     const isSize = SIZE_FIELDS.has(field) && clusterHas('sizesInRefusals');
     const format = (value: number): string => `${isSize ? exactSize(value) : value / perUnit}`;
+    const unit = field === 'resources.cpu' && clusterHas('sizesInRefusals') ? ' processors' : '';
     return {
-      message: `${none} has enough: the job requests ${format(amount)}, and the largest has ${format(most)}`,
+      message: `${none} has enough${unit}: the job requests ${format(amount)}, and the largest has ${format(most)}`,
       field,
     };
   }

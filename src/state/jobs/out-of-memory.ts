@@ -1,6 +1,7 @@
 import { LIMITS } from '../../base/limits.ts';
 import type { Timestamp } from '../../base/time.ts';
 import { exactSize } from '../../base/units.ts';
+import { deploymentOf } from '../../jobs/debug-copy.ts';
 import type { AttemptEnd, EndedAttempt, Job } from '../../jobs/job.ts';
 import {
   allowedMemoryOf,
@@ -25,12 +26,14 @@ const KILLED = { outcome: 'failed', exitCode: null, signal: 'SIGKILL' } as const
  */
 export function withNextMemory(
   state: ClusterState,
-  { spec, plan, past }: Job,
+  job: Job,
   reported: AttemptEnd,
   now: Timestamp,
 ): AttemptEnd & Pick<EndedAttempt, 'nextMemoryBytes'> {
   if (!ranOutOfMemory(reported) || !clusterHas(state, 'memoryRetries')) return reported;
-  const maxBytes = maxMemoryOf(spec, queueSettingsOf(state, plan.queue).retryMemoryBytes);
+  const { spec, plan, past } = job;
+  const ofQueue = isPartOfDeployment(state, job) ? undefined : queueSettingsOf(state, plan.queue).retryMemoryBytes;
+  const maxBytes = maxMemoryOf(spec, ofQueue);
   const isStrict = maxBytes !== undefined || spec.labels?.[DECLARED_SIZE_LABEL] !== undefined;
   const end: AttemptEnd = isStrict && reported.outcome === 'succeeded' ? { ...reported, ...KILLED } : reported;
   if (maxBytes === undefined || end.outcome !== 'failed') return end;
@@ -43,4 +46,11 @@ export function withNextMemory(
   const larger = withMemory(plan, nextMemoryBytes);
   const infeasible = whyNoMachine(state, larger, now) ?? demandOverLimit(state, larger);
   return infeasible === null ? { ...end, nextMemoryBytes } : without(infeasible.message);
+}
+
+/** Whether a job or one of its unfinished ancestors deploys. Such a job is repeated only if it asks for that itself. */
+function isPartOfDeployment(state: ClusterState, { spec, plan }: Job): boolean {
+  if (deploymentOf(spec) !== undefined) return true;
+  const parent = plan.parent === null ? undefined : state.jobs.get(plan.parent);
+  return parent !== undefined && isPartOfDeployment(state, parent);
 }

@@ -130,6 +130,14 @@ describe('quorate run', () => {
     });
   });
 
+  it.each([['--interactive'], ['--retry=never']])('refuses --retry-memory with %s', async (flag) => {
+    expect(await cli.quorate(['run', flag, '--retry-memory', '1GiB', '--', 'x'])).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining('--retry-memory cannot be combined'),
+    });
+    expect(cli.api.requests).toEqual([]);
+  });
+
   it('runs what an image defines, but not nothing', async () => {
     cli.api.handler = jobThatEnds({});
     expect(await cli.quorate(['run'])).toMatchObject({ code: 2, stderr: expect.stringContaining('nothing to run') });

@@ -1,4 +1,5 @@
 import { deploymentOf } from '../../../../src/jobs/debug-copy.ts';
+import { ranOutOfMemory } from '../../../../src/jobs/more-memory.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { connect } from '../../flags/connect.ts';
 import type { Action } from '../../flags/define-command.ts';
@@ -13,7 +14,7 @@ import type { DEBUG } from './job-commands.ts';
 export const debug: Action<typeof DEBUG> = async (context, { id: given }, options) => {
   const client = connect(context, options);
   const id = await resolveJobId(client, given);
-  const { spec } = await client.jobs.get(id);
+  const { spec, reason } = await client.jobs.get(id);
   const environment = deploymentOf(spec);
   // The entrypoint of an image runs before the script, and may be the deployment itself.
   const canStopBefore = spec.image === undefined;
@@ -26,6 +27,9 @@ export const debug: Action<typeof DEBUG> = async (context, { id: given }, option
   }
   const { job, command } = await client.jobs.debug(id, { shell: options.before ? 'before' : 'atFailure' });
   await context.print({ note: `quorate: job ${job.id} is a copy of ${id}` });
+  // The shell would otherwise show a success, if only a subprocess of the copy is killed.
+  if (ranOutOfMemory({ reason }))
+    await context.print({ note: `quorate: the original has ended with ${plain(reason ?? '')}` });
   const streams = streamsOf(context, { interactive: true });
   return await attachToJob(context, client, job.id, { command, streams, resume: false });
 };

@@ -86,6 +86,15 @@ it("a queue's maximum repeats no deployment", () => {
   expect(exhaust(replica)).toEqual([256]);
 });
 
+it("a queue's maximum repeats no child of a deployment", () => {
+  const replica = withJob({ labels: { environment: 'production' } });
+  replica.local(setQueue('default', { retryMemoryBytes: 1024 * MIB }));
+  replica.system(assign(1, 1));
+  replica.local(submit(2, { spec: { parent: jobId(1), resources: { memory: '256MiB' } } }));
+  replica.system(assign(2, 1), ended(2, 1, KILLED));
+  expect(replica.job(2).state).toBe('failed');
+});
+
 it('a job gets no more than its project may use, instead of waiting for ever', () => {
   const replica = withJob({ retry: { maxMemory: '4GiB' } });
   replica.local(setProject('default', { limits: { memoryBytes: 600 * MIB } }));

@@ -61,7 +61,7 @@ it.each<[Partial<JobSpec>, Pool, string | undefined]>([
   [
     { resources: { cpu: 5 } },
     pool('a'),
-    'no machine of the pool has enough: the job requests 5, and the largest has 4',
+    'no machine of the pool has enough processors: the job requests 5, and the largest has 4',
   ],
   [
     { image: 'debian' },
@@ -125,7 +125,7 @@ it('explains what each pool of the project does for a job', () => {
     '    1 machine starting since 2030-01-01T00:00:00.000Z: Pending',
     '  pool b requests no machines until 2030-01-01T00:00:01.000Z',
     '    problem since 2030-01-01T00:00:00.000Z (shortage): quota exceeded',
-    '  pool c does not suit it: no machine of the pool has enough: the job requests 2, and the largest has 1 [resources.cpu]',
+    '  pool c does not suit it: no machine of the pool has enough processors: the job requests 2, and the largest has 1 [resources.cpu]',
   ]);
 });
 
