@@ -3,7 +3,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import type { DebugRequest } from '../../src/api/endpoints/exec.ts';
 import type { JobView } from '../../src/api/views/job-view.ts';
 import type { ExecEnd } from '../../src/client/streams/exec-in-job.ts';
-import { deploymentOf } from '../../src/jobs/debug-copy.ts';
+import { deploymentAround } from '../../src/jobs/debug-copy.ts';
 import { Action } from '../ui/action.tsx';
 import { Command, commandLine } from '../ui/command.tsx';
 import { Empty } from '../ui/page.tsx';
@@ -55,7 +55,7 @@ export function Debugger({ job }: { readonly job: JobView }): VNode {
       const { debugJob } = await import('./run-shell.ts');
       return await debugJob(job.id, when, element, signal);
     });
-  const environment = deploymentOf(job.spec);
+  const environment = deploymentAround(job);
   const command = commandLine(['debug', job.id]);
   const entrypointNotice = environment !== undefined && job.spec.image !== undefined && (
     <p class="notice warn">

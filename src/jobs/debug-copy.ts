@@ -33,3 +33,11 @@ export function isDebugCopy({
 export function deploymentOf({ labels }: Labelled): string | undefined {
   return labels?.[ENVIRONMENT_LABEL];
 }
+
+/** Returns the environment of the deployment that a job is, or is a part of. Running the job again may change it. */
+export function deploymentAround(job: {
+  readonly spec: Labelled;
+  readonly deploymentAbove?: string;
+}): string | undefined {
+  return deploymentOf(job.spec) ?? job.deploymentAbove;
+}

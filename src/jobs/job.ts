@@ -240,6 +240,8 @@ export interface JobBase {
   readonly hasProtectedResults?: true;
   /** Set if the job that submitted it asked for reuse, or has this field itself. */
   readonly belowReusableJob?: true;
+  /** The environment to which the job's parent or `awaitedBy` deploys, or else their value of this field. */
+  readonly deploymentAbove?: string;
   /** Set if the job belongs to the pipeline of a connected repository, or descends from a job that does. */
   readonly trust?: RefTrust;
   /** The log index of the entry that last changed it. */

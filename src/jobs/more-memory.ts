@@ -38,11 +38,11 @@ export function specWithRaisedMemory(spec: JobSpec, past: readonly EndedAttempt[
 
 /**
  * Returns the most memory with which a job is retried, or undefined if it is not retried with more.
- * @param byDefault the maximum if the job names none
+ * @param ofQueue the maximum for the jobs of its queue that name none
  */
-export function maxMemoryOf({ retry }: JobSpec, byDefault: number | undefined): number | undefined {
+export function maxMemoryOf({ retry }: JobSpec, ofQueue: number | undefined): number | undefined {
   if (retry === 'never') return undefined;
-  return retry?.maxMemory === undefined ? byDefault : parseSize(retry.maxMemory);
+  return retry?.maxMemory === undefined ? ofQueue : parseSize(retry.maxMemory);
 }
 
 /** Returns the memory that a spec allows an attempt: the larger of its request and its limit, or 0 if it has neither. */

@@ -97,6 +97,9 @@ export const jobView = z
     awaitedBy: z
       .exactOptional(z.string())
       .describe('The id of a job that waits for this one. That job may also be its parent.'),
+    deploymentAbove: z
+      .exactOptional(z.string())
+      .describe('The environment to which a job above this one deploys, through `parent` or `awaitedBy`.'),
     group: z.string().nullable(),
     schedule: z
       .object({
@@ -132,6 +135,7 @@ export function toJobView(job: Job): JobView {
     attempts,
     parent: job.plan.parent,
     ...(job.plan.awaitedBy !== undefined && { awaitedBy: job.plan.awaitedBy }),
+    ...(job.deploymentAbove !== undefined && { deploymentAbove: job.deploymentAbove }),
     group: job.plan.group,
     schedule: scheduleView(job),
     waitsFor: job.state === 'waiting' ? toWaitView(job) : null,

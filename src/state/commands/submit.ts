@@ -6,6 +6,7 @@ import type { Moment } from '../../base/time.ts';
 import type { Author } from '../../jobs/group.ts';
 import { isolationOf } from '../../jobs/isolation.ts';
 import { isOfProtectedRef } from '../../jobs/caches.ts';
+import { deploymentAround } from '../../jobs/debug-copy.ts';
 import type { FinalState, Job, Placement } from '../../jobs/job.ts';
 import { assignJob, meetDependency, type Submission, submitJob } from '../../jobs/lifecycle.ts';
 import { DEFAULT_NAME } from '../../jobs/plan.ts';
@@ -158,9 +159,17 @@ function createJob(
       mayUseProtection(state, { ...origin, spec }) &&
       isTrustedByProtectedRefs(state, { ...command, spec }, by) && { hasProtectedResults: true }),
     ...(by.kind === 'job' && isWithinReusableJob(by.job) && { belowReusableJob: true }),
+    ...deploymentAbove(state, plan),
     ...(traceparent !== undefined && { traceparent }),
   };
   return meetDependencies(submitJob(submission, now), related.outcomes, now);
+}
+
+function deploymentAbove(state: ClusterState, { parent, awaitedBy }: Job['plan']): Pick<Job, 'deploymentAbove'> {
+  const id = parent ?? awaitedBy;
+  const above = id === undefined || !clusterHas(state, 'debugCopies') ? undefined : state.jobs.get(id);
+  const environment = above && deploymentAround(above);
+  return environment === undefined ? {} : { deploymentAbove: environment };
 }
 
 function meetDependencies(job: Job, outcomes: ReadonlyMap<JobId, FinalState>, now: Moment): Job {

@@ -1,7 +1,7 @@
 import { LIMITS } from '../../base/limits.ts';
 import type { Timestamp } from '../../base/time.ts';
 import { exactSize } from '../../base/units.ts';
-import { deploymentOf } from '../../jobs/debug-copy.ts';
+import { deploymentAround } from '../../jobs/debug-copy.ts';
 import type { AttemptEnd, EndedAttempt, Job } from '../../jobs/job.ts';
 import {
   allowedMemoryOf,
@@ -32,12 +32,13 @@ export function withNextMemory(
 ): AttemptEnd & Pick<EndedAttempt, 'nextMemoryBytes'> {
   if (!ranOutOfMemory(reported) || !clusterHas(state, 'memoryRetries')) return reported;
   const { spec, plan, past } = job;
-  const ofQueue = isPartOfDeployment(state, job) ? undefined : queueSettingsOf(state, plan.queue).retryMemoryBytes;
-  const maxBytes = maxMemoryOf(spec, ofQueue);
+  const maxBytes = maxMemoryOf(spec, queueSettingsOf(state, plan.queue).retryMemoryBytes);
   const isStrict = maxBytes !== undefined || spec.labels?.[DECLARED_SIZE_LABEL] !== undefined;
   const end: AttemptEnd = isStrict && reported.outcome === 'succeeded' ? { ...reported, ...KILLED } : reported;
   if (maxBytes === undefined || end.outcome !== 'failed') return end;
   const without = (why: string): AttemptEnd => ({ ...end, reason: `${end.reason}; it gets no more memory: ${why}` });
+  const hasAsked = maxMemoryOf(spec, undefined) !== undefined;
+  if (!hasAsked && deploymentAround(job) !== undefined) return without('its queue repeats no part of a deployment');
   const bytes = allowedMemoryOf(specWithRaisedMemory(spec, past));
   if (bytes === 0) return without('it requests none that could be doubled');
   if (bytes >= maxBytes) return without(`its maximum is ${exactSize(maxBytes)}`);
@@ -46,11 +47,4 @@ export function withNextMemory(
   const larger = withMemory(plan, nextMemoryBytes);
   const infeasible = whyNoMachine(state, larger, now) ?? demandOverLimit(state, larger);
   return infeasible === null ? { ...end, nextMemoryBytes } : without(infeasible.message);
-}
-
-/** Whether a job or one of its unfinished ancestors deploys. Such a job is repeated only if it asks for that itself. */
-function isPartOfDeployment(state: ClusterState, { spec, plan }: Job): boolean {
-  if (deploymentOf(spec) !== undefined) return true;
-  const parent = plan.parent === null ? undefined : state.jobs.get(plan.parent);
-  return parent !== undefined && isPartOfDeployment(state, parent);
 }

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { ROLES } from '../../../src/access/grants.ts';
 import type { JobSpec } from '../../../src/api/fields/job-spec.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
@@ -265,6 +265,15 @@ describe("the copy of a pipeline's job", needs('sandboxes'), () => {
     const { stdout } = await runQuorate(['pipeline', 'run', '-C', path, '--cpu', '0.1', '--json'], { env });
     const { items } = await client.jobs.list({ group: JSON.parse(stdout).pipeline.id });
     const { id } = items.find(({ spec }) => spec.name === 'release > apply')!;
+    expect(await debug(id, '')).toMatchObject({ code: 2, stderr: expect.stringContaining('deploys to live') });
+  });
+
+  it('asks before it repeats the child of a job that deploys', async () => {
+    const common = { project: 'shop', resources: { cpu: 0.1 } };
+    const above = await client.jobs.submit({ ...common, command: ['sleep', '600'], labels: { environment: 'live' } });
+    onTestFinished(async () => void (await client.jobs.cancel(above.id)));
+    const { id } = await client.jobs.submit({ ...common, command: ['true'], parent: above.id });
+    await client.jobs.wait(id);
     expect(await debug(id, '')).toMatchObject({ code: 2, stderr: expect.stringContaining('deploys to live') });
   });
 

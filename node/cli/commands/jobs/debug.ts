@@ -1,4 +1,4 @@
-import { deploymentOf } from '../../../../src/jobs/debug-copy.ts';
+import { deploymentAround } from '../../../../src/jobs/debug-copy.ts';
 import { ranOutOfMemory } from '../../../../src/jobs/more-memory.ts';
 import { UsageError } from '../../../client/usage-error.ts';
 import { connect } from '../../flags/connect.ts';
@@ -14,8 +14,9 @@ import type { DEBUG } from './job-commands.ts';
 export const debug: Action<typeof DEBUG> = async (context, { id: given }, options) => {
   const client = connect(context, options);
   const id = await resolveJobId(client, given);
-  const { spec, reason } = await client.jobs.get(id);
-  const environment = deploymentOf(spec);
+  const original = await client.jobs.get(id);
+  const { spec, reason } = original;
+  const environment = deploymentAround(original);
   // The entrypoint of an image runs before the script, and may be the deployment itself.
   const canStopBefore = spec.image === undefined;
   if (environment !== undefined && !options.deploy && !(options.before && canStopBefore)) {

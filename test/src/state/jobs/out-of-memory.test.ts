@@ -86,13 +86,18 @@ it("a queue's maximum repeats no deployment", () => {
   expect(exhaust(replica)).toEqual([256]);
 });
 
-it("a queue's maximum repeats no child of a deployment", () => {
+it.each(['parent', 'awaitedBy'])("a queue's maximum repeats no job whose %s deploys, but lets it fail", (field) => {
   const replica = withJob({ labels: { environment: 'production' } });
   replica.local(setQueue('default', { retryMemoryBytes: 1024 * MIB }));
   replica.system(assign(1, 1));
-  replica.local(submit(2, { spec: { parent: jobId(1), resources: { memory: '256MiB' } } }));
-  replica.system(assign(2, 1), ended(2, 1, KILLED));
-  expect(replica.job(2).state).toBe('failed');
+  replica.local(submit(2, { spec: { [field]: jobId(1), resources: { memory: '256MiB' } } }));
+  replica.system(assign(2, 1), ended(2, 1, { ...KILLED, outcome: 'succeeded', exitCode: 0 }));
+  replica.reload();
+  expect(toJobView(replica.job(2))).toMatchObject({
+    state: 'failed',
+    reason: expect.stringContaining('repeats no part of a deployment'),
+    deploymentAbove: 'production',
+  });
 });
 
 it('a job gets no more than its project may use, instead of waiting for ever', () => {
