@@ -256,6 +256,8 @@ export const LIMITS = {
   pipelineEventBytes: 25 * 1024 * 1024,
   /** `CI_COMMIT_TAG_MESSAGE` in a pipeline. A longer message is cut. */
   pipelineTagMessageLength: 16_000,
+  /** `CI_COMMIT_MESSAGE` in a pipeline. A longer message is cut, as in GitLab. */
+  pipelineCommitMessageBytes: 100 * 1024,
   /** Values in the configuration of a pipeline, with anchors, `extends` and `!reference` expanded. */
   pipelineValues: 1_000_000,
   /** Nested maps and lists in the configuration of a pipeline. */

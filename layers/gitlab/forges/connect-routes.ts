@@ -7,6 +7,7 @@ import { allows, allowsIn } from '../../../src/access/grants.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import { FEATURES } from '../../../src/base/features.ts';
 import { toRejection } from '../../../src/base/refusal.ts';
+import { shorten } from '../../../src/base/text.ts';
 import type { ClusterState } from '../../../src/state/index.ts';
 import { refuseBelowLevel } from '../../../src/state/tables/cluster-level.ts';
 import { connectRepository, disconnectRepository, readRepository } from '../api/repository-endpoints.ts';
@@ -59,7 +60,7 @@ async function connect(
   const forge = givenForge ?? known?.forge ?? (host === 'github.com' ? 'github' : 'gitea');
   const address: RepositoryAddress = { forge, url: known?.url ?? url, ...(ca !== undefined && { ca }) };
   const client = new ForgeClient(address, token);
-  const { default_branch: defaultBranch } = await checkToken(client, signal);
+  const { default_branch: defaultBranch, html_url: ownUrl } = await checkToken(client, signal);
   const refs = await readRefs(client, signal).catch(refuseToken);
   const isDefaultBranchProtected = await client.isProtected(defaultBranch, signal).catch(refuseToken);
 
@@ -73,6 +74,7 @@ async function connect(
     id,
     project,
     ...address,
+    ownUrl: shorten(ownUrl),
     host,
     sealed,
     clusterUrl,

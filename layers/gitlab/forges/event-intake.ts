@@ -110,6 +110,7 @@ export class EventIntake {
     }
     assert(seen !== null, 'an accepted ref exists');
     await this.#includeSourceBranch(seen);
+    if (isOfForge(event)) await this.#includePullRequests(event, seen.position.commit);
     await this.#advance(
       event,
       head?.event ?? null,
@@ -136,11 +137,25 @@ export class EventIntake {
     const ref = `refs/heads/${branches?.source}`;
     // Protected branches are skipped, so that opening a pull request cannot redeploy an old commit.
     if (variables['CI_MERGE_REQUEST_SOURCE_BRANCH_PROTECTED'] !== 'false' || !branches?.source) return;
-    const { repositoryHeads, repositoryEvents } = this.#tables;
-    const head = repositoryHeads.get(headKey({ repository: this.#id, ref }));
-    const waiting = repositoryEvents.by.received.of(this.#id).from();
-    if ((head?.commit === commit && head.event !== null) || waiting.some((event) => event.ref === ref)) return;
-    if (!FULL_REF.test(ref)) return;
+    const head = this.#tables.repositoryHeads.get(headKey({ repository: this.#id, ref }));
+    if (FULL_REF.test(ref) && (head?.commit !== commit || head.event === null)) await this.#addEvent(ref, commit);
+  }
+
+  /**
+   * Makes an event for each other pull request at this commit that has none, because it is older than the connection or
+   * its event has expired. It would otherwise pass with the status of this event, without its own jobs.
+   * @throws OutsideFailure
+   */
+  async #includePullRequests(event: EventWithRef, commit: string): Promise<void> {
+    const heads = this.#tables.repositoryHeads.by.pullRequests.of(this.#id).from();
+    const untested = heads.filter((head) => head.commit === commit && head.event === null && head.ref !== event.ref);
+    for (const { ref } of untested.toArray()) await this.#addEvent(ref, commit);
+  }
+
+  /** Makes an event for a ref, unless one is waiting. */
+  async #addEvent(ref: string, commit: string): Promise<void> {
+    const waiting = this.#tables.repositoryEvents.by.received.of(this.#id).from();
+    if (waiting.some((event) => event.ref === ref)) return;
     const command = {
       kind: 'receiveRepositoryEvent',
       id: this.#id,

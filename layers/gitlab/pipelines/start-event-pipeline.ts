@@ -8,7 +8,8 @@ import { Variables } from '../rules/job/variables.ts';
 import { formatProblem } from './config/problem.ts';
 import { planRun } from './plan-run.ts';
 import { isDaemonWarning } from './plan/daemon-warnings.ts';
-import { isLfsWarning } from './project/check-out-files.ts';
+import { isReleaseWarning } from './plan/support.ts';
+import { isLfsWarning, isMissingFileWarning } from './project/check-out-files.ts';
 import { CONFIG_FILE } from './project/checkout.ts';
 import { EVENT_VARIABLE } from './project/event-variables.ts';
 import { gitVariablesFor, updateMirror } from './project/mirror.ts';
@@ -50,17 +51,27 @@ export async function startEventPipeline(
   await using source = await openProject({ ...projectOptions(preparation, stored), directory }, withCache);
   if (source.isSkipped) return { pipeline: null, reason: 'the commit message has [skip ci]' };
   const { plan, played, reason, warnings } = await planRun(source);
-  for (const warning of warnings) if (!isDaemonWarning(warning)) warn(formatProblem(warning));
-  if (plan === null) return { pipeline: null, reason };
+  const messages = warnings.filter((warning) => !isDaemonWarning(warning)).map(formatProblem);
+  if (plan === null) {
+    for (const message of messages) warn(message);
+    return { pipeline: null, reason };
+  }
 
   const refusal = new AbortController();
   const wantsLfs = plan.jobs.some(
     (job) => !/^(?:1|true)$/i.test(Variables.ofJob(source.request.variables, job).expand('$GIT_LFS_SKIP_SMUDGE')),
   );
-  const onEvent: PipelineListener = (reported) => {
-    if (reported.kind !== 'warning') return;
-    if (!isLfsWarning(reported.message)) warn(reported.message);
+  // Nobody reads the warnings of a pipeline that has passed, so it does not start if it would leave something out.
+  const judge = (message: string): void => {
+    if (isMissingFileWarning(message) || isReleaseWarning(message))
+      refusal.abort(new Rejection('invalidRequest', message));
+    else if (!isLfsWarning(message)) warn(message);
     else if (wantsLfs) refusal.abort(new Rejection('invalidRequest', NO_LFS));
+  };
+  for (const message of messages) judge(message);
+  refusal.signal.throwIfAborted();
+  const onEvent: PipelineListener = (reported) => {
+    if (reported.kind === 'warning') judge(reported.message);
   };
   const settings = jobSettingsOf(preparation, stored);
   const request = { plan, played, settings, detached: true, event, eventRef: preparation.ref, clusterUrl } as const;

@@ -1,10 +1,12 @@
 import { isCount, isKeyPart, isString, orNull, textUpTo } from '../../../src/base/checks.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { FinalJob } from '../../../src/jobs/job.ts';
-import type { ChangeSet } from '../../../src/state/index.ts';
+import type { ChangeSet, ClusterState } from '../../../src/state/index.ts';
 import { defineLogCommand, DONE } from '../../../src/state/layer.ts';
+import { headKey } from '../rules/forges/repository.ts';
+import { isOfForge, type RepositoryEvent } from '../rules/forges/repository-event.ts';
 import { alertKey, type RunResult } from '../rules/pipelines/alert.ts';
-import type { Pipeline } from '../rules/pipelines/pipeline.ts';
+import { hasFailedJob, type Pipeline } from '../rules/pipelines/pipeline.ts';
 import { putNewest } from './put-newest.ts';
 import { GitlabTables } from './tables.ts';
 
@@ -34,18 +36,35 @@ export function subjectOfPipeline(pipeline: Pick<Pipeline, 'repository' | 'ref' 
 /** Notes the end of a pipeline, unless it has run a user's unpushed work or the code of a fork. */
 export function notePipelineResult(changes: ChangeSet, pipeline: Pipeline): void {
   const { id, project, status, localChanges, createdAt, number, repository, ref, commit } = pipeline;
-  if ((status !== 'success' && status !== 'failed') || localChanges) return;
+  const hasFailed = status === 'failed' || (status === 'manual' && hasFailedJob(pipeline));
+  if ((status !== 'success' && !hasFailed) || localChanges) return;
   if (changes.state.groups.get(id)?.trust === 'fork') return;
+  const { repositoryEvents, alerts } = changes.state.of(GitlabTables);
+  const event = repositoryEvents.get(pipeline.event ?? '');
+  if (hasFailed && event !== undefined && hasPassedSince(changes.state, event)) return;
+  // A run from a working copy may have only some of the jobs, so it says nothing about those of the forge's pushes.
+  // Those have the full name of their ref, because a branch and a tag can have the same short one.
+  const subject =
+    event === undefined ? `${subjectOfPipeline(pipeline)} local` : subjectOfPipeline({ ...pipeline, ref: event.ref });
+  // A pipeline that waits for a manual job is summarized again whenever a user acts on it.
+  if (status === 'manual' && alerts.get(alertKey({ project, subject }))?.createdAt === createdAt) return;
   const words = ['pipeline', `${project}#${number ?? id}`, repository, ref, commit?.slice(0, 8)];
   noteResult(changes, {
     project,
-    // A run from a working copy may have only some of the jobs, so it says nothing about those of the forge's pushes.
-    subject: subjectOfPipeline(pipeline) + (pipeline.event === undefined ? ' local' : ''),
-    hasFailed: status === 'failed',
+    subject,
+    hasFailed,
     createdAt,
     name: words.filter(Boolean).join(' '),
     page: `pipelines/${id}`,
   });
+}
+
+/** Whether the pipeline of a later push to the event's ref has passed. An earlier failure is then no news. */
+function hasPassedSince(state: ClusterState, event: RepositoryEvent): boolean {
+  const { repositoryHeads, repositoryEvents, pipelines } = state.of(GitlabTables);
+  const head = isOfForge(event) ? repositoryHeads.get(headKey({ ...event, ref: event.ref ?? '' })) : undefined;
+  const stage = repositoryEvents.get(head?.event ?? '')?.stage;
+  return stage?.kind === 'started' && pipelines.get(stage.pipeline)?.status === 'success';
 }
 
 export function noteScheduledResult(changes: ChangeSet, { id, schedule, plan, state, submittedAt }: FinalJob): void {

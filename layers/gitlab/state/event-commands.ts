@@ -309,7 +309,7 @@ function endEvent(
   const name = nameOfRepository(repository);
   noteResult(changes, {
     project: event.project,
-    subject: subjectOfPipeline({ repository: name, ref: ref.name, source: isOfForge(event) ? 'push' : event.cause }),
+    subject: subjectOfPipeline({ repository: name, ref: event.ref, source: isOfForge(event) ? 'push' : event.cause }),
     hasFailed: true,
     createdAt: changes.now.at,
     name: `the start of a pipeline for ${name} ${ref.name}`,

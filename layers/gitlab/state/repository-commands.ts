@@ -68,6 +68,7 @@ export const connectRepository = defineLogCommand({
     project: isKeyPart,
     forge: oneOf(...FORGES),
     url: isName,
+    ownUrl: optional(isName),
     /** The host of `url`, with its port unless that is the default. */
     host: isName,
     ca: optional(textUpTo(LIMITS.identityKeysLength)),
@@ -118,10 +119,11 @@ function takeOverWork(changes: ChangeSet, { id, owner: earlier }: Repository, ow
 /** Refuses a second connection of a repository, whose statuses would replace those of the first. */
 function refuseSecondConnection(
   state: ClusterState,
-  { id, project, url }: Pick<Repository, 'id' | 'project' | 'url'>,
+  { id, project, url, ownUrl }: Pick<Repository, 'id' | 'project' | 'url' | 'ownUrl'>,
 ): Refusal | null {
   const { repositories } = state.of(GitlabTables);
-  const isSame = (other: Repository): boolean => other.url.toLowerCase() === url.toLowerCase();
+  const isSame = (other: Repository): boolean =>
+    other.url.toLowerCase() === url.toLowerCase() || (ownUrl !== undefined && other.ownUrl === ownUrl);
   const conflicts = (other: Repository): boolean =>
     other.id === id
       ? other.project !== project

@@ -29,6 +29,11 @@ const IGNORED: Readonly<Record<string, string>> = {
   'services:kubernetes': 'jobs do not run on Kubernetes',
 };
 
+/** Returns whether a formatted warning says that a job would pass without creating its release. */
+export function isReleaseWarning(message: string): boolean {
+  return message.endsWith(`release needs GitLab: ${IGNORED['release']}`);
+}
+
 /** Returns the reason why a job with a script cannot run, or null if it can. */
 export function unsupportedScript(definition: Definition): string | null {
   const [first] = usedOf(UNSUPPORTED, definition);

@@ -30,6 +30,11 @@ const MODES = { file: '100644', executable: '100755' };
 const LFS_POINTER_BYTES = 1024;
 const LFS_POINTER = /^version \S+\n(?:.+\n)*?oid sha256:([\da-f]{64})\nsize (\d+)\n/;
 const ONLY_POINTER = 'jobs get only the LFS pointer of';
+const NOT_UTF8 = 'it is named in bytes that are not UTF-8';
+
+export function isMissingFileWarning(message: string): boolean {
+  return message.endsWith(NOT_UTF8);
+}
 
 export function isLfsWarning(message: string): boolean {
   return message.startsWith(ONLY_POINTER);
@@ -61,7 +66,7 @@ export async function checkOutFiles(
   const warnings: string[] = [];
   for (const { mode, type, id, path } of listed) {
     // Node.js replaces bytes that are not UTF-8 with this character.
-    if (path.includes('\ufffd')) warnings.push(`jobs lack ${path}: it is named in bytes that are not UTF-8`);
+    if (path.includes('\ufffd')) warnings.push(`jobs lack ${path}: ${NOT_UTF8}`);
     else if (type === 'commit') entries.push({ kind: 'directory', path });
     else if ((mode !== MODES.file && mode !== MODES.executable) || inLfs.has(path)) toWrite.push(path);
     else {

@@ -143,7 +143,8 @@ async function commitVariables(checkout: Checkout, given: VariableValues): Promi
     commit,
   );
   const [author = '', time = '', written = ''] = shown?.split('\0') ?? [];
-  const { CI_COMMIT_SHA: sha = commit, CI_COMMIT_MESSAGE: message = written } = given;
+  const kept = Buffer.from(written).subarray(0, LIMITS.pipelineCommitMessageBytes).toString();
+  const { CI_COMMIT_SHA: sha = commit, CI_COMMIT_MESSAGE: message = kept } = given;
   const [title = '', ...description] = message.split('\n');
   return {
     CI_COMMIT_SHA: sha,
@@ -151,7 +152,7 @@ async function commitVariables(checkout: Checkout, given: VariableValues): Promi
     CI_COMMIT_AUTHOR: author,
     CI_COMMIT_TIMESTAMP: time,
     CI_COMMIT_MESSAGE: message,
-    CI_COMMIT_MESSAGE_IS_TRUNCATED: 'false',
+    CI_COMMIT_MESSAGE_IS_TRUNCATED: String(message === kept && kept !== written),
     CI_COMMIT_TITLE: title,
     CI_COMMIT_DESCRIPTION: description.join('\n').trim(),
   };

@@ -1,7 +1,7 @@
 import { unreachable } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { Timestamp } from '../../../../src/base/time.ts';
-import { type Pipeline, waitsForRoom } from '../pipelines/pipeline.ts';
+import { hasFailedJob, type Pipeline, waitsForRoom } from '../pipelines/pipeline.ts';
 import type { PipelineJobStatus } from '../pipelines/statuses.ts';
 import { parseRef } from './repository.ts';
 import { pageOfEvent, type RepositoryEvent } from './repository-event.ts';
@@ -77,7 +77,10 @@ const WEIGHTS = { excused: 0, withoutJobs: 1, counted: 2 } as const;
 export function overallStatus(all: readonly EventFacts[], now: Timestamp): WantedStatus | null {
   const latest = latestOfEachRef(all);
   const verdicts = latest.flatMap((facts) => [
-    { ...verdictOf(facts, now), ...(isExcused(facts, latest) && { weight: WEIGHTS.excused }) },
+    {
+      ...verdictOf(facts, now),
+      ...((isExcused(facts, latest) || isPassedTagOfRequest(facts, latest)) && { weight: WEIGHTS.excused }),
+    },
     ...(facts.awaitsPullRequest ? [waitingForPullRequest(facts)] : []),
   ]);
   const [first] = verdicts.toSorted((a, b) => b.weight - a.weight || STATES.indexOf(a.state) - STATES.indexOf(b.state));
@@ -171,8 +174,11 @@ function isExcused(facts: EventFacts, all: readonly EventFacts[]): boolean {
   return others.some((other) => other.isCurrent || isOfPush(other.event) === isOfPush(event));
 }
 
-function hasFailedJob({ counts, allowedFailures = 0 }: Pipeline): boolean {
-  return (counts.failed ?? 0) > allowedFailures;
+/** A tag that has only published must not make an open pull request look tested. */
+function isPassedTagOfRequest({ event, pipeline }: EventFacts, all: readonly EventFacts[]): boolean {
+  return (
+    isOfTag(event) && pipeline?.status === 'success' && all.some((other) => other.isCurrent && !isOfPush(other.event))
+  );
 }
 
 function isOfTag({ ref }: RepositoryEvent): boolean {
@@ -220,13 +226,15 @@ function verdictOf({ event, pipeline }: EventFacts, now: Timestamp): Verdict {
   }
 }
 
-function verdictOfPipeline({ id, status, problem, counts }: Pipeline): Verdict {
+function verdictOfPipeline(pipeline: Pipeline): Verdict {
+  const { id, status, problem, counts } = pipeline;
   const common = { page: `pipelines/${id}`, weight: WEIGHTS.counted };
   switch (status) {
     case 'running':
       if (problem === null) return { ...common, state: 'pending', description: 'Running' };
       return { ...common, state: waitsForRoom(problem) ? 'pending' : 'error', description: `Stuck: ${problem}` };
     case 'manual':
+      if (hasFailedJob(pipeline)) return { ...common, state: 'failure', description: 'Failed' };
       return { ...common, state: 'pending', description: 'Waits for a manual job' };
     case 'failed':
       return { ...common, state: 'failure', description: 'Failed' };

@@ -32,6 +32,8 @@ export interface Repository extends RepositoryAddress {
   /** The id, which is also the end of the webhook's URL. */
   readonly id: string;
   readonly project: string;
+  /** The URL that the forge itself gives the repository. Unlike `url`, it does not depend on how the forge is reached. */
+  readonly ownUrl?: string;
   /** The `ForgeSecrets` as encrypted JSON, or null after the restore of a backup. */
   readonly sealed: string | null;
   /** The URL at which the forge and its users reach the cluster. */
@@ -97,9 +99,13 @@ export function headKey({ repository, ref }: Pick<RepositoryHead, 'repository' |
   return `${repository} ${ref}`;
 }
 
-/** Returns whether a ref has moved. A pull request that has another target, or is no draft any more, has other jobs. */
+/** Returns whether a ref has moved. A pull request with other branches, or that is no draft any more, has other jobs. */
 export function hasMoved(known: RefPosition | undefined, current: RefPosition): boolean {
   if (known?.commit !== current.commit) return true;
+  const before = known.branches?.source;
+  const now = current.branches?.source;
+  // A source that has become null was deleted, which closes the request a moment later.
+  if (before && now && before !== now) return true;
   return known.branches?.target !== current.branches?.target || (known.isDraft === true && !current.isDraft);
 }
 

@@ -117,6 +117,11 @@ export function isFinished({ status }: Pick<PipelineSummary, 'status'>): boolean
   return status !== 'running' && status !== 'manual';
 }
 
+/** Whether a job has failed that was not allowed to. A pipeline that waits for a manual job has no other sign of that. */
+export function hasFailedJob({ counts, allowedFailures = 0 }: PipelineSummary): boolean {
+  return (counts.failed ?? 0) > allowedFailures;
+}
+
 /**
  * Returns the time at which a pipeline is removed. Its plan and its sources are kept for the same time, unless they
  * have to give way.

@@ -63,6 +63,14 @@ describe('the status of a commit', () => {
       'failure',
     ],
     ['a superseded push beside a tag', [past(ran(BRANCH, 'canceled')), ran('refs/tags/v1', 'success')], 'error'],
+    ['a pull request without jobs beside a tag', [withoutJobs(REQUEST), ran('refs/tags/v1', 'success')], 'error'],
+    ['a tested pull request beside a failed tag', [ran(REQUEST, 'success'), ran('refs/tags/v1', 'failed')], 'failure'],
+    ['a tag of a push without jobs', [withoutJobs(BRANCH), ran('refs/tags/v1', 'success')], 'success'],
+    [
+      'a failed job beside a blocking manual one',
+      [ran(BRANCH, 'manual', { counts: { failed: 1, manual: 1 } })],
+      'failure',
+    ],
     ['a later pipeline of the same ref', [ran(BRANCH, 'failed'), ran(BRANCH, 'success')], 'success'],
     ['a cancelled pipeline beside a success', [ran(BRANCH, 'canceled'), ran(REQUEST, 'success')], 'error'],
     [

@@ -50,3 +50,10 @@ it('runs a draft again once it is ready', () => {
   expect(judge(2, { head })).toMatchObject({ kind: 'accept' });
   expect(judge(2, { head, current: { commit: commitId(2), isDraft: true } })).toMatchObject({ kind: 'end' });
 });
+
+it('runs a pull request again whose branch was renamed, but not one whose branch is gone', () => {
+  const from = (source: string | null) => ({ commit: commitId(2), branches: { source, target: 'main' } });
+  const head = { ...from('old'), event: 'earlier' } as RepositoryHead;
+  expect(judge(2, { head, current: from('new') })).toMatchObject({ kind: 'accept' });
+  expect(judge(2, { head, current: from(null) })).toMatchObject({ stage: { kind: 'ignored' } });
+});
