@@ -36,6 +36,26 @@ describe('pytest in a script', needs('pytestPlugins'), () => {
     expect(run, run.printed).toMatchObject({ code: 1, log: ['publish'] });
   });
 
+  test('repeats no step if the script fails after tests outside of the project', async () => {
+    const script = `own=$PWD && cd "$SHARED" && ${PYTEST} "$own" && echo publish >>log && false`;
+    const run = await runUnasked({ ...files, run: script }, 'sh run');
+    expect(run, run.printed).toMatchObject({ code: 1, log: ['publish'] });
+  });
+
+  test('gets the default that its script gives PYTHONPATH', async () => {
+    const project = { 'src/shop.py': '', 'test_a.py': 'import shop\ndef test_a(): pass\n' };
+    const run = await runUnasked({ ...project, run: `export PYTHONPATH="\${PYTHONPATH:-src}"\n${PYTEST}` }, 'sh run');
+    expect(run.code, run.printed).toBe(0);
+  });
+
+  test('does not pass a retry that finds the golden file of its first attempt beside a server', async () => {
+    const golden =
+      'import os\ndef test_a():\n    if not os.path.exists("golden"):\n        open("golden", "w")\n        assert False\n';
+    const script = `sleep 600 & trap "kill $!" EXIT\n${PYTEST} && echo publish >>"$SHARED/log"`;
+    const run = await runUnasked({ 'test_a.py': golden, run: script }, 'sh run');
+    expect(run, run.printed).toMatchObject({ code: 1, log: [] });
+  });
+
   test('keeps the order that a plugin has chosen', async () => {
     const logging = (name: string): string =>
       `def test_${name}():\n    open(environ["SHARED"] + "/log", "a").write("${name}\\n")\n`;

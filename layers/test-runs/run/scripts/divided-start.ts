@@ -95,7 +95,7 @@ export class DividedStart implements Entering {
     this.#unrestored ??= paths.find((path) => isOutput(path) && !path.endsWith('.log'));
   };
   readonly #options: DividedStartOptions;
-  /** An uploaded file that has changed during the tests, and that a retry has found in that state. */
+  /** A file that was changed or created during the tests, and that a retry has found in that state. */
   #unrestored: string | undefined;
   #highestExitCode = 1;
   /** The files that the tests have changed, by their paths in the project. */

@@ -11,10 +11,13 @@ import { type FinishedStep, type StepControl, withMethods, WorkerLost, type Work
 import { type StartAnswer, answering, enteringStart, printingActivity, printingRequests, withHooks } from './hooks.ts';
 import { readStarts, type FrameworkStart } from './start.ts';
 
+/** Matches the usual names of files that a test writes if they are missing, and compares with afterwards. */
+const SNAPSHOT = /snapshot|\.snap$|golden|baseline|approved|cassette|testdata/i;
+
 export interface Entering {
   /** The folder in which the workspace follows and restores files. */
   readonly scope: string;
-  /** Called with the uploaded files that have changed, and that a reset leaves as they are. */
+  /** Called with the changed uploads and the new snapshots that a reset leaves as they are. */
   readonly onUnrestored: (paths: readonly string[]) => void;
 }
 
@@ -137,9 +140,11 @@ export class InterceptedScript {
         // Nothing shows which changes are those of the tests, and undoing the others could hide a failure.
         const isAlone = !start.hasNeighbours && activity.equals(await readActivity());
         const uploaded = copy.startingFiles;
-        onUnrestored(
-          branch.changedPaths().filter((path) => uploaded.has(path) && !(isAlone && isInScope(path, scope))),
-        );
+        const checked = [
+          ...branch.changedPaths().filter((path) => uploaded.has(path)),
+          ...branch.newPaths().filter((path) => SNAPSHOT.test(path) && isInScope(path, scope)),
+        ];
+        onUnrestored(checked.filter((path) => !(isAlone && isInScope(path, scope))));
         if (isAlone) await branch.reset(stop).catch(failScriptIfLost);
       },
     });

@@ -266,7 +266,6 @@ export class ScriptRun implements AsyncDisposable {
 
   async #decide(start: FrameworkStart, signal: AbortSignal): Promise<Decision> {
     const { script } = this.#options;
-    if (start.folder === null) return { answer: 'run' };
     this.#expectSameOrder(start);
     const folder = this.#folderOf(start);
     const text = this.#textOf(start);
@@ -307,7 +306,8 @@ export class ScriptRun implements AsyncDisposable {
   }
 
   /** @throws NotDivided if the tests must run in the very process that the script has started */
-  #expectInterceptable({ output, hasInput, wrapper }: FrameworkStart): void {
+  #expectInterceptable({ folder, output, hasInput, wrapper }: FrameworkStart): void {
+    if (folder === null) throw new NotDivided('it starts outside of the project');
     if (output === 'redirected')
       throw new NotDivided('the script may read its output; to divide it, pass only its command');
     if (hasInput) throw new NotDivided('the script gives it input');

@@ -24,6 +24,7 @@ import {
   isInScope,
   isOpaque,
   listFolderCommand,
+  type ListedEntry,
   type ProjectListing,
   parseListing,
 } from './listing.ts';
@@ -291,6 +292,13 @@ export class CopyWorkspace implements Workspace {
   /** Returns the starting files that the steps so far have changed or removed, also outside of the scope. */
   changedPaths(): readonly string[] {
     return differingPaths(this.#start, this.#current).filter((path) => this.#start.get(path)?.kind !== 'directory');
+  }
+
+  /** Returns the files that have appeared since the start. */
+  newPaths(): readonly string[] {
+    const isNew = ([path, { kind }]: readonly [string, ListedEntry]): boolean =>
+      kind !== 'directory' && !this.#start.has(path);
+    return Array.from(this.#current.entries().filter(isNew), ([path]) => path);
   }
 
   async claim(from: number, to: number): Promise<number> {

@@ -28,7 +28,7 @@ const FRAMEWORKS = [
   /^(?:node|tsx) (?:(?:-r|--require|--import|--loader) [^-\s]\S* |-\S+ )*(?:--test|\S*node_modules\/\S*(?:jest|vitest|mocha)\S*) /,
 ];
 /** The commands that change nothing outside of their shell. */
-const NO_STEP = /^(?:echo\b|set [-+]|(?:export )?\w+=\S*$|(?:\.|source) \S*\/activate$)/;
+const NO_STEP = /^(?:echo\b|set [-+]|(?:export )?\w+=\S*$|(?:\.|source) \S+\/bin\/activate$)/;
 /** The commands after which the text no longer says what runs, or where. */
 const CHANGES_FLOW = /^(?:trap|cd|pushd|eval|source|\.|if|for|while|until|case) /;
 /** Matches what sets variables, expands words or may replace the exit code, as a final `echo` does. */
@@ -94,7 +94,7 @@ function stepsOf({ words, usesShell }: Step, folder: string, depth: number): rea
 }
 
 /** Returns the shell code that a command runs, or null if the command is no known script. */
-function codeOf([program = '', ...args]: readonly string[], folder: string): string | null {
+export function codeOf([program = '', ...args]: readonly string[], folder: string): string | null {
   const name = basename(program);
   if (/^(?:p?npm|yarn)$/.test(name)) return codeOfPackageScript(name, args, folder);
   if (/^g?make$/.test(name)) return recipeOf(args, folder);

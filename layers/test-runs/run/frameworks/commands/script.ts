@@ -7,7 +7,7 @@ import { expectingOwnBuilds } from '../cpp/ctest.ts';
 import { observingRSpec } from '../ruby/rspec.ts';
 import { findLaunchers, findLaunchersOfProject } from './find-launchers.ts';
 import { MAKEFILES } from './makefile.ts';
-import { scriptsOfPackage, shapeOf } from './script-steps.ts';
+import { codeOf, scriptsOfPackage, shapeOf } from './script-steps.ts';
 import { textOfFiles, wholeCommand } from './whole-command.ts';
 
 const ENVIRONMENTS = ['venv', '.venv', 'env'];
@@ -20,7 +20,8 @@ export function scriptFramework(request: FrameworkRequest, detect: Script['detec
   const words = source.split(/[^\w.]/);
   const named = findLaunchers(command, folder);
   const { hasOtherSteps, lastStart } = shapeOf(command, folder);
-  const whole = wholeCommand({ id, script: shellWords(command), source, folder }, null);
+  const code = codeOf(command, folder) ?? '';
+  const whole = wholeCommand({ id, script: shellWords(command), source, code, folder }, null);
   const framework: Framework = {
     ...whole,
     run(tests) {

@@ -38,6 +38,8 @@ export interface WholeCommand {
   readonly script: string;
   /** All that is known about what the command runs, such as the text of a script or a Makefile. */
   readonly source: string;
+  /** The code of the command, if it is a shell script. Unlike `source`, it does not decide which files are returned. */
+  readonly code?: string;
   /** The folder of the command on this machine. */
   readonly folder: string;
 }
@@ -66,8 +68,9 @@ export function wholeCommand(command: WholeCommand, reason: string | null, obser
       return FAILS_ON_FLAKY.test(command.source + textOfFiles(command.folder, files)) ? { forbidsRetries: true } : {};
     },
     run() {
-      const step = runWhole(command, DEFAULT_PYTHONPATH.test(command.source) ? 'output' : 'python');
-      if (DEFAULT_OPTIONS.test(command.source)) return step;
+      const text = `${command.source}\n${command.code ?? ''}`;
+      const step = runWhole(command, DEFAULT_PYTHONPATH.test(text) ? 'output' : 'python');
+      if (DEFAULT_OPTIONS.test(text)) return step;
       const { script, files } = observeJavaScript(command.id);
       return { ...step, script: `${script}\n${step.script}`, files: { ...step.files, ...files } };
     },

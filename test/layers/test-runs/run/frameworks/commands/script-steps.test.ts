@@ -53,6 +53,7 @@ it.each<[string, Record<string, string>, boolean]>([
   ['make test', { Makefile: 'test:\n\tpytest\nifdef CI\n\t./publish\nendif\n' }, false],
   ['make test', { Makefile: 'include more.mk\ntest:\n\tpytest\n' }, false],
   ['make lint test', { Makefile: 'test:\n\tpytest\n' }, false],
+  ['./ci.sh', { 'ci.sh': '#!/bin/sh\n. scripts/activate\npytest\n' }, false],
   ['./ci.sh', { 'ci.sh': '#!/bin/sh\nset -e\n. .venv/bin/activate\nexport A=b\nexec uv run pytest "$@"\n' }, true],
   ['./ci.sh', { 'ci.sh': '#!/bin/sh\npytest\necho done >>log\n' }, false],
   ['./ci.sh', { 'ci.sh': '#!/bin/sh\n./with-database pytest\n' }, false],
