@@ -135,8 +135,11 @@ function EventAction({ event }: EventProps): VNode | null {
         run={async () => void (await client.call('POST /v1/repository-events/:id/approve', { params }))}
       >
         <p>
-          The code of the commit <code>{commit}</code> runs on the cluster, isolated and without secrets. Review it
-          first.
+          The code of the commit <code>{commit}</code> runs on the cluster{' '}
+          {event.ref?.startsWith('refs/pull/')
+            ? 'in isolation and without secrets'
+            : 'as a protected ref, and may deploy'}
+          . Review it first.
         </p>
       </Action>
     );

@@ -58,7 +58,7 @@ The command reads a token of the forge from standard input.`,
         ...FOLLOW_FLAGS,
       },
     },
-    approve: { description: "let the commit of a fork's pull request run", operands: EVENT },
+    approve: { description: 'let a commit run that waits for approval, such as that of a fork', operands: EVENT },
     retry: { description: 'try again to start the pipeline of an event that has failed', operands: EVENT },
     disconnect: {
       description: 'disconnect a repository and delete its webhook; running pipelines continue',

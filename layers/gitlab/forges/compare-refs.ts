@@ -5,6 +5,7 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import type { Command } from '../../../src/state/index.ts';
 import { hasMoved, parseRef, refOfPullRequest, type RefPosition, type Repository } from '../rules/forges/repository.ts';
 import { refuseMoreRefs } from '../state/repository-commands.ts';
+import { findUntestedRequests } from '../state/repository-events.ts';
 import { GitlabTables } from '../state/tables.ts';
 import type { ForgeClient } from './forge-client.ts';
 import type { ForgeContext } from './forge-context.ts';
@@ -44,11 +45,13 @@ export async function compareRefs(context: ForgeContext, repository: Repository,
       : `${newTags.size} tags have appeared at once, which is more than ${LIMITS.forgeNewTags} (forgeNewTags)`;
     await propose(context, [{ ...common, event: newId(), ref: null, ignored }]);
   }
-  const changed = [
+  const untested = findUntestedRequests(context.replica.state, id).map(({ ref }) => ref);
+  const changed = new Set([
     ...moved.flatMap(([ref]) => (skipsTags && newTags.has(ref) ? [] : ref)),
     ...known.keys().filter((ref) => !current.has(ref)),
-  ];
-  const events = changed.slice(0, EVENTS_AT_ONCE).map((ref) => ({ ...common, event: newId(), ref }));
+    ...untested,
+  ]);
+  const events = [...changed].slice(0, EVENTS_AT_ONCE).map((ref) => ({ ...common, event: newId(), ref }));
   if (events.length > 0) await propose(context, events);
 }
 

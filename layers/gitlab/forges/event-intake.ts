@@ -6,11 +6,19 @@ import type { JobId } from '../../../src/base/ids.ts';
 import { shorten } from '../../../src/base/text.ts';
 import { judgeEvent } from '../rules/forges/judge-event.ts';
 import { type Preparation, PREPARATION_EXITS, preparationSpec } from '../rules/forges/preparation.ts';
-import { FULL_REF, headKey, nameOfRepository, parseRef, type Repository } from '../rules/forges/repository.ts';
+import {
+  FULL_REF,
+  headKey,
+  nameOfRepository,
+  parseRef,
+  type Repository,
+  type RepositoryHead,
+} from '../rules/forges/repository.ts';
 import { commitKey, type EventWithRef, isOfForge, type RepositoryEvent } from '../rules/forges/repository-event.ts';
 import type { VariableValues } from '../rules/job/variables.ts';
 import type { Pipeline } from '../rules/pipelines/pipeline.ts';
 import type { EventStep } from '../state/event-commands.ts';
+import { findUntestedRequests, lacksEvent } from '../state/repository-events.ts';
 import { GitlabTables } from '../state/tables.ts';
 import { compareRefs } from './compare-refs.ts';
 import { FORGE_TIMES, type ForgeContext } from './forge-context.ts';
@@ -97,7 +105,7 @@ export class EventIntake {
     const previous = repositoryEvents.get(head?.event ?? '');
     const judgement = judgeEvent(event, {
       current: seen?.position ?? null,
-      head,
+      head: head && { ...head, event: previous?.id ?? null },
       previous,
       previousStatus: previous?.stage.kind === 'started' ? pipelines.get(previous.stage.pipeline)?.status : undefined,
       beforePrevious: previous && this.#pipelineBefore(previous),
@@ -110,12 +118,9 @@ export class EventIntake {
     }
     assert(seen !== null, 'an accepted ref exists');
     await this.#includeSourceBranch(seen);
-    if (isOfForge(event)) await this.#includePullRequests(event, seen.position.commit);
-    await this.#advance(
-      event,
-      head?.event ?? null,
-      this.#stepFor(repository, event, seen, judgement.before, head?.commit),
-    );
+    await this.#advance(event, head?.event ?? null, this.#stepFor(repository, event, seen, judgement.before, head));
+    const untested = findUntestedRequests(this.#context.replica.state, this.#id);
+    if (untested.some(({ commit }) => commit === seen.position.commit)) this.#pollAt = -Infinity;
   }
 
   /** Returns the last pipeline that the forge has started for the same ref before this event. */
@@ -133,28 +138,13 @@ export class EventIntake {
    * was before the connection. The pull request would otherwise pass without the jobs that run only for pushes.
    * @throws OutsideFailure
    */
-  async #includeSourceBranch({ position: { commit, branches }, variables }: SeenRef): Promise<void> {
+  async #includeSourceBranch({ position: { commit, branches } }: SeenRef): Promise<void> {
     const ref = `refs/heads/${branches?.source}`;
-    // Protected branches are skipped, so that opening a pull request cannot redeploy an old commit.
-    if (variables['CI_MERGE_REQUEST_SOURCE_BRANCH_PROTECTED'] !== 'false' || !branches?.source) return;
-    const head = this.#tables.repositoryHeads.get(headKey({ repository: this.#id, ref }));
-    if (FULL_REF.test(ref) && (head?.commit !== commit || head.event === null)) await this.#addEvent(ref, commit);
-  }
-
-  /**
-   * Makes an event for each other pull request at this commit that has none, because it is older than the connection or
-   * its event has expired. It would otherwise pass with the status of this event, without its own jobs.
-   * @throws OutsideFailure
-   */
-  async #includePullRequests(event: EventWithRef, commit: string): Promise<void> {
-    const heads = this.#tables.repositoryHeads.by.pullRequests.of(this.#id).from();
-    const untested = heads.filter((head) => head.commit === commit && head.event === null && head.ref !== event.ref);
-    for (const { ref } of untested.toArray()) await this.#addEvent(ref, commit);
-  }
-
-  /** Makes an event for a ref, unless one is waiting. */
-  async #addEvent(ref: string, commit: string): Promise<void> {
-    const waiting = this.#tables.repositoryEvents.by.received.of(this.#id).from();
+    if (!branches?.source || !FULL_REF.test(ref)) return;
+    const { repositoryHeads, repositoryEvents } = this.#tables;
+    const head = repositoryHeads.get(headKey({ repository: this.#id, ref }));
+    if (head?.commit === commit && !lacksEvent(this.#context.replica.state, head)) return;
+    const waiting = repositoryEvents.by.received.of(this.#id).from();
     if (waiting.some((event) => event.ref === ref)) return;
     const command = {
       kind: 'receiveRepositoryEvent',
@@ -169,20 +159,24 @@ export class EventIntake {
     if (result?.ok === false && result.code !== 'tooManyRequests') throw new OutsideFailure(result.message);
   }
 
-  /** @param last the commit at which the cluster has last seen the ref, which is the present one after a retry */
+  /** @param head where the cluster has last seen the ref, which is the present commit after a retry */
   #stepFor(
     repository: Repository,
     event: EventWithRef,
     seen: SeenRef,
     before: string | null,
-    last?: string,
+    head: RepositoryHead | undefined,
   ): EventStep {
     const { position, trust } = seen;
-    if (trust === 'fork' && !event.isApproved) return { kind: 'awaitApproval', position, before };
+    const { replica } = this.#context;
+    const last = head?.commit;
+    // Nobody has just pushed this commit, so its pipeline could deploy an old version.
+    const isOld = isOfForge(event) && head?.commit === position.commit && lacksEvent(replica.state, head);
+    const needsApproval = trust === 'fork' || (trust === 'protected' && isOld);
+    if (needsApproval && !event.isApproved) return { kind: 'awaitApproval', position, before };
     const { project, url, clusterUrl, settings } = repository;
     const others = trust === 'fork' ? [repository] : this.#tables.repositories.by.project.of(project).from();
     const isOfPush = isOfForge(event) && parseRef(event.ref).kind !== 'pullRequest';
-    const { replica } = this.#context;
     const none = '0'.repeat(position.commit.length);
     const previous = (last === position.commit ? before : last) ?? none;
     const preparation: Preparation = {

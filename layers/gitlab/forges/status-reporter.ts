@@ -6,6 +6,7 @@ import {
   type EventFacts,
   isAtRest,
   jobStatuses,
+  joinJobStatuses,
   missingStatuses,
   overallStatus,
   type ShownStatus,
@@ -13,6 +14,7 @@ import {
 } from '../rules/forges/commit-statuses.ts';
 import { headKey, type Repository, type RepositoryHead } from '../rules/forges/repository.ts';
 import { commitKey } from '../rules/forges/repository-event.ts';
+import { findUntestedRequests } from '../state/repository-events.ts';
 import { GitlabTables } from '../state/tables.ts';
 import { FORGE_TIMES, type ForgeContext } from './forge-context.ts';
 import { OutsideFailure } from './outside-requests.ts';
@@ -89,6 +91,9 @@ export class StatusReporter {
   #factsOf(commit: string): readonly EventFacts[] {
     const { repositoryEvents, repositoryHeads, pipelines } = this.#tables;
     const events = repositoryEvents.by.commit.of(commitKey({ repository: this.#id, commit })).from();
+    const isOfUntestedRequest = findUntestedRequests(this.#context.replica.state, this.#id).some(
+      (head) => head.commit === commit,
+    );
     return Array.from(events, (event) => {
       const head = repositoryHeads.get(headKey({ repository: this.#id, ref: event.ref ?? '' }));
       const isCurrent = head?.commit === commit;
@@ -99,7 +104,8 @@ export class StatusReporter {
         pipeline: event.stage.kind === 'started' ? pipelines.get(event.stage.pipeline) : undefined,
         isCurrent,
         isRefGone: head === undefined && event.stage.kind !== 'received',
-        awaitsPullRequest: isCurrent && repositoryHeads.by.pullRequests.of(this.#id).from().some(isBehind),
+        awaitsPullRequest:
+          isOfUntestedRequest || (isCurrent && repositoryHeads.by.pullRequests.of(this.#id).from().some(isBehind)),
       };
     });
   }
@@ -162,17 +168,18 @@ export class StatusReporter {
   }
 
   async #statusesOfJobs(facts: readonly EventFacts[], signal: AbortSignal): Promise<readonly WantedStatus[]> {
-    const statuses: WantedStatus[] = [];
-    for (const { event, pipeline } of facts) {
+    const statuses = new Map<EventFacts, readonly WantedStatus[]>();
+    for (const one of facts) {
+      const { event, pipeline } = one;
       if (pipeline === undefined) continue;
       // The overall status must reach the forge even if the plan or the jobs of the pipeline are gone.
       const listed = await this.#context.evaluation().readJobs(pipeline, signal).catch(nullIfRejected);
       const jobs = (listed?.items ?? []).flatMap(({ job: id, path, name, status, allowFailure }) =>
         id === null || path.length > 1 ? [] : [{ id, name, status, allowFailure }],
       );
-      statuses.push(...jobStatuses(event, jobs));
+      statuses.set(one, jobStatuses(event, jobs));
     }
-    return statuses;
+    return joinJobStatuses(facts, statuses);
   }
 
   async #noteReported(facts: readonly EventFacts[]): Promise<void> {

@@ -141,7 +141,7 @@ function addEvent(changes: ChangeSet, id: string, event: NewEvent): CommandResul
   return DONE;
 }
 
-/** Lets the commit of a fork run. */
+/** Lets the commit of a fork run, or an old commit of a protected ref. */
 export const approveRepositoryEvent = defineLogCommand({
   kind: 'approveRepositoryEvent',
   fields: { event: isKeyPart },

@@ -2,21 +2,34 @@ import { LIMITS } from '../../../src/base/limits.ts';
 import { type Refusal, refuse } from '../../../src/base/refusal.ts';
 import type { ChangeSet, ClusterState } from '../../../src/state/index.ts';
 import { cancelWithChildren } from '../../../src/state/layer.ts';
-import { headKey } from '../rules/forges/repository.ts';
-import { type EventStage, hasStatus, isPast, type RepositoryEvent } from '../rules/forges/repository-event.ts';
+import { headKey, parseRef, type RepositoryHead } from '../rules/forges/repository.ts';
+import {
+  commitKey,
+  type EventStage,
+  hasStatus,
+  isPast,
+  type RepositoryEvent,
+} from '../rules/forges/repository-event.ts';
 import { isFinished, type Pipeline } from '../rules/pipelines/pipeline.ts';
 import { GitlabTables } from './tables.ts';
 
 /** Stores a changed event, whose statuses then have to be posted again. */
 export function putEvent(changes: ChangeSet, event: Omit<RepositoryEvent, 'index' | 'isReported'>): void {
-  const { repositoryEvents } = changes.state.of(GitlabTables);
+  const { repositoryEvents, repositoryHeads } = changes.state.of(GitlabTables);
   changes.put(repositoryEvents, event.id, { ...event, isReported: !hasStatus(event), index: changes.now.index });
   if (!isPast(event)) return;
   const past = repositoryEvents.by.past.of(event.repository);
   if (past.size <= LIMITS.repositoryEvents) return;
-  // The oldest event without a pipeline gives way. One whose status is not yet posted does so only as a last resort.
+  // The oldest event without a pipeline gives way. One whose status is not yet posted does so only as a last resort, and
+  // so does the last one of an open pull request, which would have to run again.
   const isOverfull = past.size > LIMITS.repositoryUnreported;
-  const oldest = past.from().find(({ id, isReported }) => id !== event.id && (isReported || isOverfull));
+  const isLastOfRequest = ({ id, repository, ref }: RepositoryEvent): boolean =>
+    ref !== null &&
+    parseRef(ref).kind === 'pullRequest' &&
+    repositoryHeads.get(headKey({ repository, ref }))?.event === id;
+  const oldest = past
+    .from()
+    .find((one) => one.id !== event.id && (isOverfull || (one.isReported && !isLastOfRequest(one))));
   if (oldest !== undefined) removeEvent(changes, oldest);
 }
 
@@ -26,6 +39,20 @@ function removeEvent(changes: ChangeSet, { id, repository, ref }: RepositoryEven
   changes.put(repositoryEvents, id, null);
   const head = repositoryHeads.get(headKey({ repository, ref: ref ?? '' }));
   if (head?.event === id) changes.put(repositoryHeads, headKey(head), { ...head, event: null });
+}
+
+/** Whether the cluster knows no result for the commit of a head, which is older than the connection or has expired. */
+export function lacksEvent(state: ClusterState, { event }: RepositoryHead): boolean {
+  return event === null || !state.of(GitlabTables).repositoryEvents.has(event);
+}
+
+/** Returns the open pull requests that would show the status of another ref, without the results of their own jobs. */
+export function findUntestedRequests(state: ClusterState, repository: string): IteratorObject<RepositoryHead> {
+  const { repositoryHeads, repositoryEvents } = state.of(GitlabTables);
+  return repositoryHeads.by.pullRequests
+    .of(repository)
+    .from()
+    .filter((head) => lacksEvent(state, head) && repositoryEvents.by.commit.of(commitKey(head)).size > 0);
 }
 
 export function findEvent(state: ClusterState, id: string): RepositoryEvent | Refusal {

@@ -59,6 +59,38 @@ describe(
       );
     });
 
+    it('waits for approval if the protected branch of its pull request has had no pipeline', async () => {
+      const lint = { script: 'true', only: ['merge_requests'] };
+      const repo = await connectNew(cluster(), gitea, 'promoted', { check: { script: 'grep pass result' }, lint });
+      await repo.quorate(['repo', 'disconnect', repo.name, '--force', '--json']);
+      const commit = repo.push('develop', { result: 'fail' });
+      await gitea.ask(`POST /repos/${repo.name}/branch_protections`, { rule_name: 'develop' });
+      const { id } = JSON.parse((await repo.connect(await gitea.createToken('promoter'))).stdout).repository;
+      await waitUntil('the pull request', () =>
+        gitea.ask(`POST /repos/${repo.name}/pulls`, { head: 'develop', base: 'main', title: 'Promote' }),
+      );
+      expect(await repo.verdictOf(commit, 'quorate / lint (pull request)')).toBe('success');
+      const waiting = await waitUntil('the event of the branch', async () => {
+        const { items } = await repo.client.call('GET /v1/repositories/:id/events', { params: { id } });
+        return items.find(({ state }) => state === 'needsApproval') ?? null;
+      });
+      expect((await repo.quorate(['repo', 'approve', waiting.id, '--json'])).code).toBe(0);
+      expect(await repo.verdictOf(commit)).toBe('failure');
+    });
+
+    it('is an error if a tag has the name of the branch that it includes', async () => {
+      const repo = await connectNew(cluster(), gitea, 'shadowed', { check: CHECK });
+      const include = { project: repo.name, ref: 'templates', file: 'jobs.yml' };
+      repo.push('templates', { 'jobs.yml': JSON.stringify({ check: CHECK }) });
+      expect(await repo.verdictOf(repo.push('work', { '.gitlab-ci.yml': JSON.stringify({ include }) }))).toBe(
+        'success',
+      );
+      repo.copy.git('push', 'origin', 'HEAD:refs/tags/templates');
+      const commit = repo.push('work', {});
+      expect(await repo.verdictOf(commit)).toBe('error');
+      expect((await repo.events()).find((event) => event.commit === commit)?.reason).toContain('can mean refs/tags/');
+    });
+
     it('has only one connection, however its forge is named', async () => {
       const repo = await connectNew(cluster(), gitea, 'twice', { check: CHECK });
       const otherName = gitea.url.replace('127.0.0.1', 'localhost');

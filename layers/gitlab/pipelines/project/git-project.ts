@@ -17,7 +17,14 @@ interface Fetch {
   /** An empty folder, which must exist for as long as the repository is read. */
   readonly folder: string;
   readonly signal: AbortSignal;
+  readonly ambiguousRefs: AmbiguousRefs;
 }
+
+/**
+ * What becomes of a name that is both a branch and a tag. Git takes the tag, which any writer may be able to push even
+ * if the branch is protected.
+ */
+export type AmbiguousRefs = 'takeTag' | 'refuse';
 
 /** Matches a ref that git cannot mistake for an option, a refspec or an expression. */
 const PLAIN_REF = /^(?![-+])(?!.*(?:\.\.|@\{))[^\p{Cc} ~^:?*[\\]+$/u;
@@ -27,7 +34,8 @@ const RELEASE = /^v?\d+\.\d+\.\d+$/;
  * Fetches one commit, without the files that are too big to be included.
  * @throws Rejection
  */
-export async function fetchProject({ url, path, folder, signal }: Fetch, revision: Revision): Promise<RepositoryFiles> {
+export async function fetchProject(fetch: Fetch, revision: Revision): Promise<RepositoryFiles> {
+  const { url, path, folder, signal, ambiguousRefs } = fetch;
   const timeout = AbortSignal.timeout(LIMITS.pipelineFetchMs);
   const run = (...args: string[]): Promise<Buffer> => git(folder, args, { signal: AbortSignal.any([signal, timeout]) });
   try {
@@ -37,12 +45,21 @@ export async function fetchProject({ url, path, folder, signal }: Fetch, revisio
     const ref = await resolveRef(revision, () => run(...settings, 'ls-remote', '--refs', '--tags', 'origin'));
     const filter = `--filter=blob:limit=${LIMITS.pipelineFileBytes + 1}`;
     await run(...settings, 'fetch', '--quiet', '--depth=1', '--no-tags', '--no-auto-gc', filter, '--', 'origin', ref);
+    if (ambiguousRefs === 'refuse' && ref !== 'HEAD')
+      expectUnambiguous(ref, await run(...settings, 'ls-remote', '--refs', 'origin', ref));
     return await openCommit(folder, ref, ['FETCH_HEAD']);
   } catch (error) {
     if (!(error instanceof Rejection)) throw error;
     const reason = timeout.aborted ? `it took more than ${LIMITS.pipelineFetchMs} ms (pipelineFetchMs)` : error.message;
     reject(`project \`${path}\` could not be fetched: ${reason}`);
   }
+}
+
+/** @param listed the output of `ls-remote` for the name */
+function expectUnambiguous(name: string, listed: Buffer): void {
+  const meanings = [`refs/${name}`, `refs/tags/${name}`, `refs/heads/${name}`];
+  const found = meanings.filter((ref) => listed.includes(`\t${ref}\n`));
+  if (found.length > 1) reject(`\`${name}\` can mean ${found.join(' or ')}: delete one, or use the full name`);
 }
 
 /**

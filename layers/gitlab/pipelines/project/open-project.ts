@@ -139,10 +139,15 @@ export async function openProject(settings: OpenProjectOptions, env: NodeJS.Proc
 
 export function otherSourcesOf(
   remote: GitRemote | null,
-  { allowedHosts: allowed = [], projectFolders: folders = {} }: SourceSettings,
+  {
+    allowedHosts: allowed = [],
+    projectFolders: folders = {},
+    isPushed,
+  }: SourceSettings & Pick<OpenProjectOptions, 'isPushed'>,
   env: NodeJS.ProcessEnv,
 ): OtherSources & AsyncDisposable {
-  return openOtherSources({ allowed, server: remote?.server ?? null, folders }, env);
+  const ambiguousRefs = isPushed ? 'refuse' : 'takeTag';
+  return openOtherSources({ allowed, server: remote?.server ?? null, folders, ambiguousRefs }, env);
 }
 
 interface ProtectionFacts {

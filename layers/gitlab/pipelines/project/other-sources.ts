@@ -6,7 +6,7 @@ import { folderRepository } from '../../../../node/client/folder-repository.ts';
 import type { OtherSources, RepositoryFiles } from '../config/config.ts';
 import { reject } from '../config/problem.ts';
 import { download } from './download.ts';
-import { fetchProject, openClone, type Revision } from './git-project.ts';
+import { type AmbiguousRefs, fetchProject, openClone, type Revision } from './git-project.ts';
 
 export interface OtherSourcesOptions {
   /** The hosts of `--allow-include`. A host without a port stands for all its ports. */
@@ -15,6 +15,8 @@ export interface OtherSourcesOptions {
   readonly server: string | null;
   /** The clones or plain folders of `--include-project`, by the path of the project that they stand for. */
   readonly folders: Readonly<Record<string, string>>;
+  /** Default: `takeTag`. */
+  readonly ambiguousRefs?: AmbiguousRefs;
 }
 
 const TEMPLATES = { project: 'gitlab-org/gitlab', folder: 'lib/gitlab/ci/templates' };
@@ -102,7 +104,8 @@ class Sources implements OtherSources, AsyncDisposable {
     this.#temporary.push(folder);
     // Git gets the address that was checked, because it parses odd ones differently.
     const url = `${server.includes('://') ? address.href : server}${path}.git`;
-    return fetchProject({ url, path, folder, signal: this.#closing.signal }, revision);
+    const { ambiguousRefs = 'takeTag' } = this.#options;
+    return fetchProject({ url, path, folder, signal: this.#closing.signal, ambiguousRefs }, revision);
   }
 
   #folderOf(path: string): string | undefined {

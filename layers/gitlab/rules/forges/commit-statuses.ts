@@ -59,7 +59,7 @@ export interface EventFacts {
   readonly isCurrent: boolean;
   /** Whether the event's ref is deleted or closed. */
   readonly isRefGone: boolean;
-  /** Whether the event's branch has an open pull request that the cluster has not yet seen at the commit. */
+  /** Whether an open pull request has the commit, and the cluster has not yet made an event of that. */
   readonly awaitsPullRequest: boolean;
 }
 
@@ -109,8 +109,30 @@ export function jobStatuses({ ref }: RepositoryEvent, jobs: readonly ReportedJob
 }
 
 /**
+ * Returns one status for each context. Several refs can run a job with the same name for one commit, and forges ignore
+ * the case of a context. The worst status counts among the pipelines that decide the overall one, and else the last.
+ * @param all the events, the oldest first
+ */
+export function joinJobStatuses(
+  all: readonly EventFacts[],
+  statuses: ReadonlyMap<EventFacts, readonly WantedStatus[]>,
+): readonly WantedStatus[] {
+  const latest = latestOfEachRef(all);
+  const of = (some: readonly EventFacts[]): readonly WantedStatus[] =>
+    some.flatMap((facts) => statuses.get(facts) ?? []);
+  const deciding = of(latest.filter((facts) => !isExcused(facts, latest)));
+  const worstLast = deciding.toSorted((a, b) => STATES.indexOf(b.state) - STATES.indexOf(a.state));
+  return [...byContext([...of(all), ...worstLast]).values()];
+}
+
+/** Of several statuses with one context, the last counts. */
+function byContext<Status extends ShownStatus>(statuses: readonly Status[]): ReadonlyMap<string, Status> {
+  return new Map(statuses.map((status) => [status.context.toLowerCase(), status]));
+}
+
+/**
  * Returns the statuses to post, so that the forge shows the wanted ones and no other stays pending.
- * @param wanted the overall status, and then those of jobs. Of several with one context, the last counts.
+ * @param wanted the overall status, and then those of jobs
  * @param compared the fields that must be equal. A forge may change a description, so a check compares only states.
  */
 export function missingStatuses(
@@ -118,8 +140,6 @@ export function missingStatuses(
   shown: readonly ShownStatus[],
   compared: readonly ('state' | 'description')[],
 ): readonly CommitStatus[] {
-  const byContext = <Status extends ShownStatus>(statuses: readonly Status[]): ReadonlyMap<string, Status> =>
-    new Map(statuses.map((status) => [status.context.toLowerCase(), status]));
   const known = byContext(shown);
   const goal = byContext(withForgottenFailure(wanted, [...known.values()]));
   const missing = [...goal].flatMap(([context, status]) => {

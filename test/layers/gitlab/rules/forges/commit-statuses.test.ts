@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import {
   type EventFacts,
   jobStatuses,
+  joinJobStatuses,
   missingStatuses,
   overallStatus,
 } from '../../../../../layers/gitlab/rules/forges/commit-statuses.ts';
@@ -117,6 +118,18 @@ describe('the status of a commit', () => {
     );
     expect(missing).toHaveLength(51);
     expect(missing.at(-1)).toMatchObject({ context: 'quorate / 51 (push)', state: 'success' });
+  });
+
+  it.each([
+    ['another branch', ran(BRANCH, 'failed'), 'failure'],
+    ['an earlier pipeline of the same branch', ran('refs/heads/other', 'failed'), 'success'],
+    ['a deleted branch', gone(ran(BRANCH, 'failed')), 'success'],
+  ])('of a job that has passed, after it has failed for %s', (_, earlier, state) => {
+    const later = ran('refs/heads/other', 'success');
+    const ofJob = (facts: EventFacts, name: string, status: 'failed' | 'success') =>
+      [facts, jobStatuses(facts.event, [{ id: 'j', name, status, allowFailure: false }])] as const;
+    const statuses = new Map([ofJob(earlier, 'Test', 'failed'), ofJob(later, 'test', 'success')]);
+    expect(joinJobStatuses([earlier, later], statuses)).toMatchObject([{ state }]);
   });
 
   it('stays a failure while the forge shows a failed job that no known pipeline has', () => {
