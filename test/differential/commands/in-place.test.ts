@@ -31,6 +31,28 @@ describe('pytest in a script', needs('pytestPlugins'), () => {
     expect(run.log).toEqual([]);
   });
 
+  describe.each(['pytest -x -p no:randomly', 'unittest --failfast', 'django test --failfast --settings settings'])(
+    'or %s',
+    (command) => {
+      test.each([
+        ['fails', 'False', 1, ['attempt', 'attempt', 'attempt', 'upload']],
+        ['is flaky', 'len(open(log).readlines()) > 1', 0, ['attempt', 'attempt', 'later', 'upload']],
+      ])('is retried without the other steps if a test %s', async (_how, check, code, log) => {
+        const noting = (word: string, condition: string): string => `import os, unittest
+log = os.environ["SHARED"] + "/log"
+class Case(unittest.TestCase):
+    def test(self):
+        with open(log, "a") as file: file.write("${word}\\n")
+        assert ${condition}
+`;
+        const tests = { 'test_a.py': noting('attempt', check), 'test_b.py': noting('later', 'True') };
+        const script = `${PYTHON} -m ${command}; code=$?; echo upload >>"$SHARED/log"; exit $code`;
+        const run = await runUnasked({ ...tests, 'settings.py': 'SECRET_KEY = "x"', run: script }, 'sh run');
+        expect(run, run.printed).toMatchObject({ code, log });
+      });
+    },
+  );
+
   test('repeats no step if the script fails after tests with -x', async () => {
     const run = await runUnasked({ ...files, run: `${PYTEST} -x && echo publish >>"$SHARED/log" && false` }, 'sh run');
     expect(run, run.printed).toMatchObject({ code: 1, log: ['publish'] });

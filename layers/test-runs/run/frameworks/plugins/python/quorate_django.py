@@ -17,6 +17,7 @@ from quorate_step import (
     IS_LAST_STEP,
     LEAVES_STOP_TO_FRAMEWORK,
     REQUEST,
+    STOPS_BY_RUNNING_WHOLE,
     STOPS_EARLY,
     WORKER,
     hide_plugins,
@@ -42,7 +43,7 @@ def reasons_to_run_whole(command: Command, runner: type, options: dict[str, Any]
         # The vendor is unknown if the project has no database.
         if connection.vendor not in ("sqlite", "postgresql", "mysql", "unknown"):
             yield "workers cannot have their own databases in %s" % connection.display_name
-    if options.get("failfast") and LEAVES_STOP_TO_FRAMEWORK:
+    if options.get("failfast") and STOPS_BY_RUNNING_WHOLE:
         yield STOPS_EARLY
 
 
@@ -79,7 +80,8 @@ def execute_selected(command: Command, *labels: str, **options: Any) -> Any:
     class Runner(runner):
         def build_suite(self, *args: Any, **named: Any) -> Any:
             # Turn off `interactive`, or Django would prompt before replacing a database that a stopped batch has left.
-            self.parallel, self.failfast, self.interactive = 0, False, False
+            self.parallel, self.interactive = 0, False
+            self.failfast = bool(options.get("failfast") and LEAVES_STOP_TO_FRAMEWORK)
             suite = super().build_suite(*args, **named)
             self.selection = select_from(suite)
             rename_databases()

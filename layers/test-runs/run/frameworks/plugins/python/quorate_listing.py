@@ -12,7 +12,7 @@ from typing import Iterator
 import pytest
 from quorate_cases import group_of, id_of, names_of
 from quorate_hooks import session_hooks
-from quorate_step import IS_FOLLOWED, REQUEST, SPLIT, STOPS_EARLY, Fields, function_of
+from quorate_step import IS_FOLLOWED, REQUEST, SPLIT, STOPS_BY_RUNNING_WHOLE, STOPS_EARLY, Fields, function_of
 
 # The markers of pytest-dependency, pytest-depends, pytest-order and pytest-ordering.
 RELATIONS = ("dependency", "depends", "order", "run")
@@ -44,7 +44,7 @@ def reasons_to_run_whole(config: pytest.Config, mode: str | None) -> Iterator[st
         yield "xdist runs every test in each of its processes"
     if {"trim", "review"} & set((config.getoption("inline_snapshot", None) or "").split(",")):
         yield "inline-snapshot needs the whole session"
-    if config.option.maxfail:
+    if config.option.maxfail and STOPS_BY_RUNNING_WHOLE:
         yield STOPS_EARLY
 
 

@@ -35,6 +35,8 @@ STOPS_EARLY = "it stops after a failure; --split file divides it"
 IS_ONLY_WORKER = IS_IN_PLACE or os.environ.get("QUORATE_TEST_WORKERS", "1") == "1"
 # A single worker gets all tests in one batch, so only the framework itself can stop early.
 LEAVES_STOP_TO_FRAMEWORK = IS_ONLY_WORKER and not NEEDS_LIST
+# In a script, the batch stops instead, because a framework that runs whole is retried with all steps of its script.
+STOPS_BY_RUNNING_WHOLE = LEAVES_STOP_TO_FRAMEWORK and not IS_IN_PLACE
 
 # Tests may replace the clock and the file system, but not the functions that these objects hold.
 now = partial(time.clock_gettime, time.CLOCK_MONOTONIC)

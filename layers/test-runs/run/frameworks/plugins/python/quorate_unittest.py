@@ -17,6 +17,7 @@ from quorate_step import (
     LEAVES_STOP_TO_FRAMEWORK,
     SPLIT,
     STEP,
+    STOPS_BY_RUNNING_WHOLE,
     STOPS_EARLY,
     Fields,
     Selection,
@@ -154,14 +155,15 @@ class Batch(unittest.TestSuite):
 
 
 def run_selected(program: Any) -> None:
-    if program.failfast and LEAVES_STOP_TO_FRAMEWORK:
+    if program.failfast and STOPS_BY_RUNNING_WHOLE:
         return note(STOPS_EARLY)
     limit_failures(program.failfast)
     selection = select_from(program.test)
     if selection is not None:
         program.test = Batch(partition(program.test, lambda test: selection.unit_of.get(id_of(test))), selection)
+        program.failfast = program.failfast and LEAVES_STOP_TO_FRAMEWORK
         # Python 3.12 has an exit code for a run that starts no test, which says nothing about a part of the suite.
-        program.failfast = program.exit = False
+        program.exit = False
     type(program).runTests(program)
     sys.exit(not program.result.wasSuccessful())
 
