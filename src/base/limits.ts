@@ -226,7 +226,7 @@ export const LIMITS = {
   repositoryVariablesLength: 16 * 1024,
   /** Patterns for the protected tags of a repository. */
   protectedTags: 16,
-  /** Tags that can appear between two checks of a repository, and still start pipelines without a delivery. */
+  /** Tags that can appear at once in a connected repository, and still start pipelines. */
   forgeNewTags: 20,
   /** The body of a webhook's request. The next check of the repository finds the change of a larger one. */
   forgeDeliveryBytes: 2 * 1024 * 1024,

@@ -3,9 +3,16 @@ import { SYSTEM } from '../../../src/access/auth.ts';
 import { formatCount } from '../../../src/api/wording/format.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { Command } from '../../../src/state/index.ts';
-import { hasMoved, parseRef, refOfPullRequest, type RefPosition, type Repository } from '../rules/forges/repository.ts';
+import {
+  hasMoved,
+  headKey,
+  parseRef,
+  refOfPullRequest,
+  type RefPosition,
+  type Repository,
+} from '../rules/forges/repository.ts';
 import { refuseMoreRefs } from '../state/repository-commands.ts';
-import { findUntestedRequests } from '../state/repository-events.ts';
+import { findUntestedRefs } from '../state/repository-events.ts';
 import { GitlabTables } from '../state/tables.ts';
 import type { ForgeClient } from './forge-client.ts';
 import type { ForgeContext } from './forge-context.ts';
@@ -17,42 +24,55 @@ type Refs = ReadonlyMap<string, RefPosition>;
 /** The events that one comparison makes, so that deliveries still have room. The next comparison finds the others. */
 const EVENTS_AT_ONCE = LIMITS.repositoryBacklog / 2;
 
+const POLLED = { kind: 'receiveRepositoryEvent', cause: 'poll', commit: null } as const;
+
 /**
  * Compares all refs of a repository with the forge, and makes an event of each difference. If connecting was interrupted
  * before it had recorded the refs, this only records them, so that old commits start nothing.
  * @throws OutsideFailure
  */
 export async function compareRefs(context: ForgeContext, repository: Repository, signal: AbortSignal): Promise<void> {
-  const { id, isRestored } = repository;
+  const { id } = repository;
   const current = await readRefs(context.forges.clientOf(repository), signal);
   const { repositories, repositoryHeads } = context.replica.state.of(GitlabTables);
   // Connecting may have ended during the request, and then the answer may contain a push that has followed it.
   if (repositories.get(id)?.knowsRefs !== true) return await recordRefs(context, id, current);
+  await skipImportedTags(context, repository, current);
   const heads = repositoryHeads.by.repository.of(id).from();
   const known = new Map(heads.map((head) => [head.ref, head]));
   // Without room for its head, a new ref would fail again in every comparison. Its delivery has shown the reason.
   const hasRoom = refuseMoreRefs(context.replica.state, repository, 1) === null;
   const moved = [...current].filter(([ref, at]) => (hasRoom || known.has(ref)) && hasMoved(known.get(ref), at));
-  const newTags = new Map(moved.filter(([ref]) => parseRef(ref).kind === 'tag' && !known.has(ref)));
-  // So many tags come from an import, and their pipelines would release old versions. So would those of the tags that
-  // are newer than a restored backup.
-  const skipsTags = isRestored === true || newTags.size > LIMITS.forgeNewTags;
-  const common = { kind: 'receiveRepositoryEvent', id, cause: 'poll', commit: null } as const;
-  if (skipsTags) await recordRefs(context, id, newTags);
-  if (skipsTags && newTags.size > 0) {
-    const ignored = isRestored
-      ? `${formatCount(newTags.size, 'tag')} from after the restored backup may have run already`
-      : `${newTags.size} tags have appeared at once, which is more than ${LIMITS.forgeNewTags} (forgeNewTags)`;
-    await propose(context, [{ ...common, event: newId(), ref: null, ignored }]);
-  }
-  const untested = findUntestedRequests(context.replica.state, id).map(({ ref }) => ref);
+  const untested = findUntestedRefs(context.replica.state, id).map(({ ref }) => ref);
   const changed = new Set([
-    ...moved.flatMap(([ref]) => (skipsTags && newTags.has(ref) ? [] : ref)),
+    ...moved.map(([ref]) => ref),
     ...known.keys().filter((ref) => !current.has(ref)),
     ...untested,
   ]);
-  const events = [...changed].slice(0, EVENTS_AT_ONCE).map((ref) => ({ ...common, event: newId(), ref }));
+  const events = [...changed].slice(0, EVENTS_AT_ONCE).map((ref) => ({ ...POLLED, id, event: newId(), ref }));
   if (events.length > 0) await propose(context, events);
+}
+
+/**
+ * Records the new tags without starting their pipelines, if they are so many that they come from an import, or if the
+ * cluster was restored. Their pipelines would release old versions.
+ * @throws OutsideFailure
+ */
+export async function skipImportedTags(context: ForgeContext, repository: Repository, current: Refs): Promise<void> {
+  const { id, isRestored } = repository;
+  const { state } = context.replica;
+  const { repositoryHeads } = state.of(GitlabTables);
+  const isNew = (ref: string): boolean =>
+    parseRef(ref).kind === 'tag' && !repositoryHeads.has(headKey({ repository: id, ref }));
+  const hasRoom = refuseMoreRefs(state, repository, 1) === null;
+  const tags = new Map([...current].filter(([ref]) => hasRoom && isNew(ref)));
+  if (isRestored !== true && tags.size <= LIMITS.forgeNewTags) return;
+  await recordRefs(context, id, tags);
+  if (tags.size === 0) return;
+  const ignored = isRestored
+    ? `${formatCount(tags.size, 'tag')} from after the restored backup may have run already`
+    : `${tags.size} tags have appeared at once, which is more than ${LIMITS.forgeNewTags} (forgeNewTags)`;
+  await propose(context, [{ ...POLLED, id, event: newId(), ref: null, ignored }]);
 }
 
 /**

@@ -18,9 +18,9 @@ import { commitKey, type EventWithRef, isOfForge, type RepositoryEvent } from '.
 import type { VariableValues } from '../rules/job/variables.ts';
 import type { Pipeline } from '../rules/pipelines/pipeline.ts';
 import type { EventStep } from '../state/event-commands.ts';
-import { findUntestedRequests, lacksEvent } from '../state/repository-events.ts';
+import { findUntestedRefs, isSourceOfRequest, lacksEvent } from '../state/repository-events.ts';
 import { GitlabTables } from '../state/tables.ts';
-import { compareRefs } from './compare-refs.ts';
+import { compareRefs, skipImportedTags } from './compare-refs.ts';
 import { FORGE_TIMES, type ForgeContext } from './forge-context.ts';
 import { lookAtRef, type SeenRef } from './look-at-ref.ts';
 import { OutsideFailure } from './outside-requests.ts';
@@ -99,8 +99,17 @@ export class EventIntake {
 
   async #examine(repository: Repository, event: EventWithRef, signal: AbortSignal): Promise<void> {
     const { repositoryHeads, repositoryEvents, pipelines } = this.#tables;
+    const forge = this.#context.forges.clientOf(repository);
+    if (event.cause === 'delivery' && parseRef(event.ref).kind === 'tag' && !repositoryHeads.has(headKey(event))) {
+      const { commits } = await forge.listRefs(['refs/tags/'], signal);
+      await skipImportedTags(
+        this.#context,
+        repository,
+        new Map(commits.entries().map(([ref, commit]) => [ref, { commit }])),
+      );
+    }
     const head = repositoryHeads.get(headKey(event));
-    const seen = await lookAtRef(this.#context.forges.clientOf(repository), repository, event.ref, signal);
+    const seen = await lookAtRef(forge, repository, event.ref, signal);
     const ofCommit = repositoryEvents.by.commit.of(commitKey(event)).from();
     const previous = repositoryEvents.get(head?.event ?? '');
     const judgement = judgeEvent(event, {
@@ -109,6 +118,7 @@ export class EventIntake {
       previous,
       previousStatus: previous?.stage.kind === 'started' ? pipelines.get(previous.stage.pipeline)?.status : undefined,
       beforePrevious: previous && this.#pipelineBefore(previous),
+      isSourceOfRequest: isSourceOfRequest(this.#context.replica.state, event),
       isRepeated: ofCommit.some(({ id, ref }) => id !== event.id && ref === event.ref),
     });
     if (judgement.kind === 'end') {
@@ -119,7 +129,7 @@ export class EventIntake {
     assert(seen !== null, 'an accepted ref exists');
     await this.#includeSourceBranch(seen);
     await this.#advance(event, head?.event ?? null, this.#stepFor(repository, event, seen, judgement.before, head));
-    const untested = findUntestedRequests(this.#context.replica.state, this.#id);
+    const untested = findUntestedRefs(this.#context.replica.state, this.#id);
     if (untested.some(({ commit }) => commit === seen.position.commit)) this.#pollAt = -Infinity;
   }
 
@@ -170,7 +180,7 @@ export class EventIntake {
     const { position, trust } = seen;
     const { replica } = this.#context;
     const last = head?.commit;
-    // Nobody has just pushed this commit, so its pipeline could deploy an old version.
+    // Only a pull request asks for such a commit, whose pipeline could deploy an old version.
     const isOld = isOfForge(event) && head?.commit === position.commit && lacksEvent(replica.state, head);
     const needsApproval = trust === 'fork' || (trust === 'protected' && isOld);
     if (needsApproval && !event.isApproved) return { kind: 'awaitApproval', position, before };

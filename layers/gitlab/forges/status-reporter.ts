@@ -14,7 +14,7 @@ import {
 } from '../rules/forges/commit-statuses.ts';
 import { headKey, type Repository, type RepositoryHead } from '../rules/forges/repository.ts';
 import { commitKey } from '../rules/forges/repository-event.ts';
-import { findUntestedRequests } from '../state/repository-events.ts';
+import { findUntestedRefs } from '../state/repository-events.ts';
 import { GitlabTables } from '../state/tables.ts';
 import { FORGE_TIMES, type ForgeContext } from './forge-context.ts';
 import { OutsideFailure } from './outside-requests.ts';
@@ -91,7 +91,7 @@ export class StatusReporter {
   #factsOf(commit: string): readonly EventFacts[] {
     const { repositoryEvents, repositoryHeads, pipelines } = this.#tables;
     const events = repositoryEvents.by.commit.of(commitKey({ repository: this.#id, commit })).from();
-    const isOfUntestedRequest = findUntestedRequests(this.#context.replica.state, this.#id).some(
+    const hasUntestedRef = findUntestedRefs(this.#context.replica.state, this.#id).some(
       (head) => head.commit === commit,
     );
     return Array.from(events, (event) => {
@@ -105,7 +105,7 @@ export class StatusReporter {
         isCurrent,
         isRefGone: head === undefined && event.stage.kind !== 'received',
         awaitsPullRequest:
-          isOfUntestedRequest || (isCurrent && repositoryHeads.by.pullRequests.of(this.#id).from().some(isBehind)),
+          hasUntestedRef || (isCurrent && repositoryHeads.by.pullRequests.of(this.#id).from().some(isBehind)),
       };
     });
   }

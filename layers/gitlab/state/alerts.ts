@@ -37,7 +37,7 @@ export function subjectOfPipeline(pipeline: Pick<Pipeline, 'repository' | 'ref' 
 export function notePipelineResult(changes: ChangeSet, pipeline: Pipeline): void {
   const { id, project, status, localChanges, createdAt, number, repository, ref, commit } = pipeline;
   const hasFailed = status === 'failed' || (status === 'manual' && hasFailedJob(pipeline));
-  if ((status !== 'success' && !hasFailed) || localChanges) return;
+  if ((!hasFailed && !hasPassed(pipeline)) || localChanges) return;
   if (changes.state.groups.get(id)?.trust === 'fork') return;
   const { repositoryEvents, alerts } = changes.state.of(GitlabTables);
   const event = repositoryEvents.get(pipeline.event ?? '');
@@ -47,7 +47,7 @@ export function notePipelineResult(changes: ChangeSet, pipeline: Pipeline): void
   const subject =
     event === undefined ? `${subjectOfPipeline(pipeline)} local` : subjectOfPipeline({ ...pipeline, ref: event.ref });
   // A pipeline that waits for a manual job is summarized again whenever a user acts on it.
-  if (status === 'manual' && alerts.get(alertKey({ project, subject }))?.createdAt === createdAt) return;
+  if (hasFailed && status === 'manual' && alerts.get(alertKey({ project, subject }))?.createdAt === createdAt) return;
   const words = ['pipeline', `${project}#${number ?? id}`, repository, ref, commit?.slice(0, 8)];
   noteResult(changes, {
     project,
@@ -64,7 +64,14 @@ function hasPassedSince(state: ClusterState, event: RepositoryEvent): boolean {
   const { repositoryHeads, repositoryEvents, pipelines } = state.of(GitlabTables);
   const head = isOfForge(event) ? repositoryHeads.get(headKey({ ...event, ref: event.ref ?? '' })) : undefined;
   const stage = repositoryEvents.get(head?.event ?? '')?.stage;
-  return stage?.kind === 'started' && pipelines.get(stage.pipeline)?.status === 'success';
+  const pipeline = stage?.kind === 'started' ? pipelines.get(stage.pipeline) : undefined;
+  return pipeline !== undefined && hasPassed(pipeline);
+}
+
+/** A pipeline counts as passed even if manual jobs are left, such as a deployment that nobody needs today. */
+function hasPassed(pipeline: Pipeline): boolean {
+  const { status, counts } = pipeline;
+  return status === 'success' || (status === 'manual' && !hasFailedJob(pipeline) && !counts.blocked);
 }
 
 export function noteScheduledResult(changes: ChangeSet, { id, schedule, plan, state, submittedAt }: FinalJob): void {

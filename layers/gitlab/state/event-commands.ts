@@ -46,6 +46,7 @@ import {
   nameOfRepository,
   parseRef,
   type Repository,
+  type RepositoryHead,
 } from '../rules/forges/repository.ts';
 import {
   EVENT_ENDS,
@@ -56,7 +57,7 @@ import {
 } from '../rules/forges/repository-event.ts';
 import { noteResult, subjectOfPipeline } from './alerts.ts';
 import { GitlabTables } from './tables.ts';
-import { abandonEvent, findEvent, putEvent } from './repository-events.ts';
+import { abandonEvent, findEvent, isSourceOfRequest, putEvent } from './repository-events.ts';
 import { OWNER_ENDED } from './repository-problem.ts';
 import { findRepository, POSITION_FIELDS, projectsOfRepository, refuseMoreRefs } from './repository-commands.ts';
 
@@ -227,6 +228,7 @@ export const advanceRepositoryEvent = defineLogCommand({
         if (step.isRefGone && head !== undefined) {
           changes.put(repositoryHeads, headKey(head), null);
           abandonEvent(changes, waiting, step.stage.reason);
+          endApprovalOfBranch(changes, head);
         }
         endEvent(changes, repository, { ...event, ref }, step.stage);
         return DONE;
@@ -238,6 +240,16 @@ export const advanceRepositoryEvent = defineLogCommand({
     }
   },
 });
+
+/** Ends the wait of a protected branch for approval, if only this closed pull request has needed its jobs. */
+function endApprovalOfBranch(changes: ChangeSet, { repository, branches }: RepositoryHead): void {
+  if (!branches?.source) return;
+  const { repositoryHeads, repositoryEvents } = changes.state.of(GitlabTables);
+  const branch = { repository, ref: `refs/heads/${branches.source}` };
+  const event = repositoryEvents.get(repositoryHeads.get(headKey(branch))?.event ?? '');
+  if (event?.stage.kind !== 'needsApproval' || isSourceOfRequest(changes.state, branch)) return;
+  putEvent(changes, { ...event, stage: { kind: 'failed', reason: 'its pull request was closed before an approval' } });
+}
 
 function acceptEvent(
   changes: ChangeSet,

@@ -46,13 +46,38 @@ export function lacksEvent(state: ClusterState, { event }: RepositoryHead): bool
   return event === null || !state.of(GitlabTables).repositoryEvents.has(event);
 }
 
-/** Returns the open pull requests that would show the status of another ref, without the results of their own jobs. */
-export function findUntestedRequests(state: ClusterState, repository: string): IteratorObject<RepositoryHead> {
+/**
+ * Returns the open pull requests and their branches that lack an event, at the commits whose statuses are being posted.
+ * Such a request would pass with the results of other refs.
+ */
+export function findUntestedRefs(state: ClusterState, repository: string): IteratorObject<RepositoryHead> {
   const { repositoryHeads, repositoryEvents } = state.of(GitlabTables);
+  const withBranch = (request: RepositoryHead): readonly RepositoryHead[] => {
+    const source = request.branches?.source;
+    const branch = source ? repositoryHeads.get(headKey({ repository, ref: `refs/heads/${source}` })) : undefined;
+    return branch?.commit === request.commit ? [request, branch] : [request];
+  };
+  const isBeingPosted = (head: RepositoryHead): boolean =>
+    repositoryEvents.by.commit
+      .of(commitKey(head))
+      .from()
+      .some(({ isReported }) => !isReported);
   return repositoryHeads.by.pullRequests
     .of(repository)
     .from()
-    .filter((head) => lacksEvent(state, head) && repositoryEvents.by.commit.of(commitKey(head)).size > 0);
+    .flatMap(withBranch)
+    .filter((head) => lacksEvent(state, head) && isBeingPosted(head));
+}
+
+/** Whether a ref is the source branch of an open pull request. */
+export function isSourceOfRequest(
+  state: ClusterState,
+  { repository, ref }: Pick<RepositoryHead, 'repository' | 'ref'>,
+): boolean {
+  const requests = state.of(GitlabTables).repositoryHeads.by.pullRequests.of(repository).from();
+  return requests.some(
+    ({ branches }) => typeof branches?.source === 'string' && `refs/heads/${branches.source}` === ref,
+  );
 }
 
 export function findEvent(state: ClusterState, id: string): RepositoryEvent | Refusal {

@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { LIMITS } from '../../../src/base/limits.ts';
 import { Gitea } from '../../support/forges/gitea.ts';
 import { freePort } from '../../support/free-address.ts';
 import { needs } from '../../support/needs/needs.ts';
@@ -74,6 +75,7 @@ describe(
         const { items } = await repo.client.call('GET /v1/repositories/:id/events', { params: { id } });
         return items.find(({ state }) => state === 'needsApproval') ?? null;
       });
+      expect((await repo.client.pipelines.list({ commit })).items).toHaveLength(1);
       expect((await repo.quorate(['repo', 'approve', waiting.id, '--json'])).code).toBe(0);
       expect(await repo.verdictOf(commit)).toBe('failure');
     });
@@ -89,6 +91,23 @@ describe(
       const commit = repo.push('work', {});
       expect(await repo.verdictOf(commit)).toBe('error');
       expect((await repo.events()).find((event) => event.commit === commit)?.reason).toContain('can mean refs/tags/');
+    });
+
+    it('releases no imported tag, although each has a delivery', async () => {
+      const repo = await connectNew(cluster(), gitea, 'imported', { check: CHECK });
+      const tags = Array.from({ length: LIMITS.forgeNewTags + 1 }, (_, at) => `HEAD:refs/tags/v${at}`);
+      repo.copy.git('push', '--atomic', 'origin', ...tags);
+      const ended = await waitUntil(
+        'the deliveries',
+        async () => {
+          const ofTags = (await repo.events()).filter(
+            ({ ref, state }) => ref?.startsWith('refs/tags/') && state !== 'received',
+          );
+          return ofTags.length >= tags.length ? ofTags : null;
+        },
+        { timeoutMs: 120_000 },
+      );
+      expect(new Set(ended.map(({ state }) => state))).toEqual(new Set(['ignored']));
     });
 
     it('has only one connection, however its forge is named', async () => {

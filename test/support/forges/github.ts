@@ -84,6 +84,7 @@ export async function startGithub() {
       200,
       {
         ...example('full-repository-default-response'),
+        html_url: url,
         default_branch: 'main',
         // The example lacks the `language` that the description requires, also in its `source`.
         language: null,

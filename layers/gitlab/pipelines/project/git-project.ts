@@ -28,6 +28,8 @@ export type AmbiguousRefs = 'takeTag' | 'refuse';
 
 /** Matches a ref that git cannot mistake for an option, a refspec or an expression. */
 const PLAIN_REF = /^(?![-+])(?!.*(?:\.\.|@\{))[^\p{Cc} ~^:?*[\\]+$/u;
+/** Matches the names that git never looks up among branches and tags. */
+const UNAMBIGUOUS = /^(?:HEAD|[\da-f]{40}|[\da-f]{64})$/i;
 const RELEASE = /^v?\d+\.\d+\.\d+$/;
 
 /**
@@ -44,9 +46,20 @@ export async function fetchProject(fetch: Fetch, revision: Revision): Promise<Re
     const settings = await networkSettings(folder);
     const ref = await resolveRef(revision, () => run(...settings, 'ls-remote', '--refs', '--tags', 'origin'));
     const filter = `--filter=blob:limit=${LIMITS.pipelineFileBytes + 1}`;
-    await run(...settings, 'fetch', '--quiet', '--depth=1', '--no-tags', '--no-auto-gc', filter, '--', 'origin', ref);
-    if (ambiguousRefs === 'refuse' && ref !== 'HEAD')
-      expectUnambiguous(ref, await run(...settings, 'ls-remote', '--refs', 'origin', ref));
+    const isAsGiven = ambiguousRefs === 'takeTag' || UNAMBIGUOUS.test(ref);
+    const wanted = isAsGiven ? ref : fullNameOf(ref, await run(...settings, 'ls-remote', '--refs', 'origin', ref));
+    await run(
+      ...settings,
+      'fetch',
+      '--quiet',
+      '--depth=1',
+      '--no-tags',
+      '--no-auto-gc',
+      filter,
+      '--',
+      'origin',
+      wanted,
+    );
     return await openCommit(folder, ref, ['FETCH_HEAD']);
   } catch (error) {
     if (!(error instanceof Rejection)) throw error;
@@ -55,11 +68,17 @@ export async function fetchProject(fetch: Fetch, revision: Revision): Promise<Re
   }
 }
 
-/** @param listed the output of `ls-remote` for the name */
-function expectUnambiguous(name: string, listed: Buffer): void {
-  const meanings = [`refs/${name}`, `refs/tags/${name}`, `refs/heads/${name}`];
-  const found = meanings.filter((ref) => listed.includes(`\t${ref}\n`));
-  if (found.length > 1) reject(`\`${name}\` can mean ${found.join(' or ')}: delete one, or use the full name`);
+/**
+ * Returns the one ref that a name can mean. Fetching that name instead could get a tag that has appeared since.
+ * @param listed the output of `ls-remote` for the name
+ */
+function fullNameOf(name: string, listed: Buffer): string {
+  const meanings = [name, `refs/${name}`, `refs/tags/${name}`, `refs/heads/${name}`];
+  const [first, second] = meanings.filter((ref) => listed.includes(`\t${ref}\n`));
+  if (first === undefined) reject(`reference \`${name}\` does not exist`);
+  if (second !== undefined && first !== name)
+    reject(`\`${name}\` can mean ${first} or ${second}: delete one, or use the full name`);
+  return first;
 }
 
 /**

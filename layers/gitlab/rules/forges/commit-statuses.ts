@@ -125,7 +125,7 @@ export function joinJobStatuses(
   return [...byContext([...of(all), ...worstLast]).values()];
 }
 
-/** Of several statuses with one context, the last counts. */
+/** Returns the last status with each context. */
 function byContext<Status extends ShownStatus>(statuses: readonly Status[]): ReadonlyMap<string, Status> {
   return new Map(statuses.map((status) => [status.context.toLowerCase(), status]));
 }

@@ -17,6 +17,8 @@ export interface RefFacts {
   readonly previousStatus: Pipeline['status'] | undefined;
   /** The ref's last pipeline before that of `previous`, if the cluster knows one. */
   readonly beforePrevious?: Pick<Pipeline, 'commit' | 'status'> | undefined;
+  /** Whether the ref is the branch of an open pull request, which needs its jobs. */
+  readonly isSourceOfRequest?: boolean;
   /** Whether an earlier event has the same ref and commit. */
   readonly isRepeated: boolean;
 }
@@ -42,6 +44,11 @@ export function judgeEvent(event: EventWithRef, facts: RefFacts): Judgement {
   }
   if (head?.event && head.event !== event.id && !hasMoved(head, current)) {
     const reason = `the ${name} has not changed since an earlier event`;
+    return { kind: 'end', stage: { kind: 'ignored', reason }, isRefGone: false };
+  }
+  const isNeeded = facts.isSourceOfRequest === true || parseRef(event.ref).kind === 'pullRequest';
+  if (head?.event === null && !hasMoved(head, current) && !isNeeded) {
+    const reason = `the ${name} has not changed since the cluster has recorded it`;
     return { kind: 'end', stage: { kind: 'ignored', reason }, isRefGone: false };
   }
   return { kind: 'accept', before: baseOf(current, facts) };

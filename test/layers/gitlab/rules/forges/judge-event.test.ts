@@ -57,3 +57,9 @@ it('runs a pull request again whose branch was renamed, but not one whose branch
   expect(judge(2, { head, current: from('new') })).toMatchObject({ kind: 'accept' });
   expect(judge(2, { head, current: from(null) })).toMatchObject({ stage: { kind: 'ignored' } });
 });
+
+it('starts an old commit of a branch only for its pull request', () => {
+  const head = { commit: commitId(2), event: null } as RepositoryHead;
+  expect(judge(2, { head })).toMatchObject({ stage: { kind: 'ignored' } });
+  expect(judge(2, { head, isSourceOfRequest: true })).toMatchObject({ kind: 'accept' });
+});
