@@ -513,6 +513,8 @@ export const LIMITS = {
   cacheDiscards: 100_000,
   /** The time after which every member knows that a build cache was discarded. The request waits this long. */
   cacheDiscardMs: 1000,
+  /** Keys of reusable jobs whose failure or replacement is remembered exactly. More of them can cause needless misses. */
+  replacedResults: 65_536,
   /** Identity providers of the cluster. */
   identityProviders: 100,
   /** Rules of one identity provider. */

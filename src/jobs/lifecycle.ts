@@ -111,9 +111,9 @@ export function waitForTurn(job: QueuedJob, why: 'resourceGroup' | 'group', now:
   return { ...baseOf(job, now), state: 'waiting', why };
 }
 
-/** Whether a job that is about to be queued has to be looked up first. A job that has had an attempt runs again. */
-export function needsLookUp({ spec, reuse, past }: QueuedJob): boolean {
-  return spec.reuse !== undefined && reuse === undefined && past.length === 0;
+/** Whether a job that is about to be queued has to be looked up first. A job that a user retries needs a new key. */
+export function needsLookUp({ spec, reuse }: QueuedJob): boolean {
+  return spec.reuse !== undefined && reuse === undefined;
 }
 
 export function waitForLookUp(job: QueuedJob, now: Moment): LookUpJob {

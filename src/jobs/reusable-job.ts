@@ -1,3 +1,4 @@
+import type { CacheSection } from '../access/cache-section.ts';
 import { LIMITS } from '../base/limits.ts';
 import { parseDuration } from '../base/units.ts';
 import type { Job } from './job.ts';
@@ -14,6 +15,21 @@ export function maxAgeMsOf({ reuse }: JobSpec): number {
 /** Returns the key with which a job runs or ran, if it has one. */
 export function resultKeyOf({ reuse }: Pick<Job, 'reuse'>): ResultKey | undefined {
   return reuse?.kind === 'miss' ? reuse.key : undefined;
+}
+
+/** Returns the section of the results that a job reads. */
+export function sectionOf({ hasProtectedResults }: Job): CacheSection {
+  return hasProtectedResults ? 'protected' : 'unprotected';
+}
+
+/** Returns the sections whose jobs may reuse the result of this one. */
+export function readersOf({ hasProtectedResults }: Job): readonly CacheSection[] {
+  return hasProtectedResults ? ['protected', 'unprotected'] : ['unprotected'];
+}
+
+/** Whether a job has to run although an equal one has succeeded. A user who retries a job wants that too. */
+export function wantsFreshResult({ spec, past }: Job): boolean {
+  return spec.reuse?.fresh === true || past.length > 0;
 }
 
 /** Whether a job asked for reuse or descends from one that did. Its token then reaches only what the job has. */

@@ -16,7 +16,8 @@ import { parseDuration } from '../base/units.ts';
  * - If an equal job is under way, the job waits for that one, and is then looked up again.
  *
  * The store of results maps a key to the job that last ran with it. That job's record alone decides whether there is a
- * result to reuse, so a hit always has a source that has succeeded with the same key.
+ * result to reuse, so a hit always has a source that has succeeded with the same key. The state says which
+ * results a failure or a later run has replaced (`state/jobs/replaced-results.ts`).
  */
 
 export const reuseSchema = z
@@ -45,6 +46,7 @@ export const MISS_CAUSES = [
   'fresh',
   'tooOld',
   'unsuccessful',
+  'replaced',
   'tainted',
   'evicted',
   'otherSystem',

@@ -4,7 +4,7 @@ import type { JobId } from '../../../src/base/ids.ts';
 import { isProtectedKey } from '../../../src/content/content-name.ts';
 import { isOfProtectedRef } from '../../../src/jobs/caches.ts';
 import type { Job } from '../../../src/jobs/job.ts';
-import { resultKeyOf } from '../../../src/jobs/reusable-job.ts';
+import { readersOf, resultKeyOf, sectionOf } from '../../../src/jobs/reusable-job.ts';
 import type { ResultKey } from '../../../src/jobs/reuse.ts';
 import type { ResultName, ResultStore } from '../../blobs/index.ts';
 
@@ -18,12 +18,6 @@ export interface KeyedRun {
   readonly job: Job;
   readonly key: ResultKey;
 }
-
-/** The sections whose jobs may reuse a run of each section. */
-const READERS: Readonly<Record<CacheSection, readonly CacheSection[]>> = {
-  protected: ['protected', 'unprotected'],
-  unprotected: ['unprotected'],
-};
 
 /**
  * Remembers which job last ran with each key, and with each name. The entries are in the store of results that build
@@ -66,7 +60,7 @@ export class LastRuns {
    */
   async record(job: Job, key: ResultKey): Promise<void> {
     const names = [
-      ...READERS[sectionOf(job)].map((section) => entryName(job, section, ['key', key.hash])),
+      ...readersOf(job).map((section) => entryName(job, section, ['key', key.hash])),
       entryName(job, sectionOf(job), nameOf(job)),
     ];
     await Promise.all(names.map((name) => this.#dependencies.store.put(name, Buffer.from(job.id))));
@@ -91,10 +85,6 @@ function trustsCachesOf({ spec: { caches = [] } }: Job, earlier: Job): boolean {
 /** A job of a protected ref with local changes shares its section with branches, but its pipeline may still deploy. */
 function trustsRefOf({ spec }: Job, earlier: Job): boolean {
   return !isOfProtectedRef(spec) || isOfProtectedRef(earlier.spec) || sectionOf(earlier) === 'protected';
-}
-
-function sectionOf({ hasProtectedResults }: Job): CacheSection {
-  return hasProtectedResults ? 'protected' : 'unprotected';
 }
 
 /** Pipelines of several repositories have jobs with the same name, but put their sources into different folders. */

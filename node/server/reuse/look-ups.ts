@@ -4,6 +4,7 @@ import { KeyedLock } from '../../../src/async/keyed-lock.ts';
 import { errorMessage, Fault } from '../../../src/base/errors.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import { type Job, type LookUpJob, waitsForLookUp } from '../../../src/jobs/job.ts';
+import { wantsFreshResult } from '../../../src/jobs/reusable-job.ts';
 import type { Miss, ResultKey } from '../../../src/jobs/reuse.ts';
 import type { ChangeEvent, Command } from '../../../src/state/index.ts';
 import type { Replica } from '../replica/replica.ts';
@@ -144,7 +145,7 @@ export class LookUps {
   /** A fresh job without a key would leave the old result in place, so it waits a while for a fault to end. */
   async #keyOf(job: LookUpJob): Promise<ResultKey> {
     const { keys, sleep } = this.#dependencies;
-    for (let leftMs = job.spec.reuse?.fresh === true ? FRESH_KEY_WAIT_MS : 0; ; leftMs -= RETRY_MS) {
+    for (let leftMs = wantsFreshResult(job) ? FRESH_KEY_WAIT_MS : 0; ; leftMs -= RETRY_MS) {
       try {
         return await keys.keyOf(job);
       } catch (error) {
@@ -176,8 +177,6 @@ export class LookUps {
     try {
       await runs.record(job, key);
     } catch (err) {
-      // A fresh job must not start while other jobs can still find the result that it replaces.
-      if (miss.cause === 'fresh') throw err;
       logger.warn({ err, job: job.id }, 'a job runs, but its result will not be found');
     }
     await this.#propose(tenure, { kind: 'missResult', job: job.id, index: job.index, key, miss });

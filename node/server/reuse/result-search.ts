@@ -5,10 +5,17 @@ import { parseName } from '../../../src/content/cas/digest.ts';
 import { type EndedAttempt, type FinalJob, isFinal, type Job, keptUntil } from '../../../src/jobs/job.ts';
 import { depthOf } from '../../../src/jobs/nesting.ts';
 import { keepOutputsUntil } from '../../../src/jobs/outputs-retention.ts';
-import { dependsOnMachine, maxAgeMsOf, systemAt, whyNotReusable } from '../../../src/jobs/reusable-job.ts';
+import {
+  dependsOnMachine,
+  maxAgeMsOf,
+  systemAt,
+  wantsFreshResult,
+  whyNotReusable,
+} from '../../../src/jobs/reusable-job.ts';
 import type { Miss, ResultKey } from '../../../src/jobs/reuse.ts';
 import { poolsFor } from '../../../src/matching/pool-fit.ts';
 import { type ClusterState, isLive, type RunnerRecord, someRunnerCouldRun } from '../../../src/state/index.ts';
+import { isReplaced } from '../../../src/state/jobs/replaced-results.ts';
 import type { LogLocationRecord } from '../../../src/state/member.ts';
 import type { ReuseContent } from '../../blobs/index.ts';
 import type { LastRuns } from './last-runs.ts';
@@ -59,10 +66,14 @@ export class ResultSearch {
    * @throws Fault if the store of results or the state cannot be read
    */
   async find(job: Job, key: ResultKey): Promise<SearchOutcome> {
-    if (job.spec.reuse?.fresh === true) return { kind: 'miss', miss: { cause: 'fresh' } };
-    const earlier = (await this.#dependencies.runs.withKey(job, key))?.job;
-    if (earlier === undefined) return { kind: 'miss', miss: { cause: 'new' } };
-    const found = whyNotReusable(earlier) ?? (await this.#judge(job, earlier));
+    if (wantsFreshResult(job)) return { kind: 'miss', miss: { cause: 'fresh' } };
+    const { runs, replica } = this.#dependencies;
+    const run = await runs.withKey(job, key);
+    if (run === null) return { kind: 'miss', miss: { cause: 'new' } };
+    const { job: earlier } = run;
+    const judged = whyNotReusable(earlier) ?? (await this.#judge(job, earlier));
+    // This check comes last, because an equal job may have failed while the content was examined.
+    const found = typeof judged !== 'string' && isReplaced(replica.state, job, run.key) ? 'replaced' : judged;
     return typeof found === 'string' ? { kind: 'miss', miss: { cause: found, earlier: earlier.id } } : found;
   }
 

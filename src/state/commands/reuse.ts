@@ -23,6 +23,7 @@ import { releaseJob, succeedAsReused } from '../../jobs/lifecycle.ts';
 import { resultKeyOf } from '../../jobs/reusable-job.ts';
 import { KEY_PART_KINDS, type KeyFacts, type Miss, MISS_CAUSES, type ResultKey } from '../../jobs/reuse.ts';
 import { isEndedAttempt } from '../admission/field-checks.ts';
+import { replaceResults } from '../jobs/replaced-results.ts';
 import { isKeyCurrent, tainted } from '../jobs/result-keys.ts';
 import { DONE } from '../tables/change-set.ts';
 import { logKey } from '../tables/records.ts';
@@ -83,6 +84,7 @@ export const reuseResult = defineLogCommand({
     if (isRefusal(job)) return job;
     const wasDiscarded = (state.cacheDiscards.get(job.plan.project)?.index ?? 0) > key.readAt;
     if (wasDiscarded || !isKeyCurrent(state, job, key)) return refuse('conflict', 'the key of the job is outdated');
+    if (job.past.length > 0) return refuse('wrongState', 'a job that is retried runs again');
     if (log !== null) changes.putLog(logKey(job.id, 1), log);
     return putStep(changes, job, succeedAsReused(job, attempt, { kind: 'hit', source, ranMs }, now));
   },
@@ -97,6 +99,8 @@ export const missResult = defineLogCommand({
     const job = findWaiting(changes.state, named);
     if (isRefusal(job)) return job;
     const reuse = { kind: 'miss', miss, ...(key && { key }) } as const;
+    if (key !== undefined && miss.cause !== 'new' && miss.cause !== 'changed')
+      replaceResults(changes, { ...job, reuse }, key.readAt);
     return putStep(changes, job, releaseJob({ ...job, reuse }, changes.now));
   },
 });

@@ -45,6 +45,7 @@ const CORE_CONTENT: ContentRules<CoreRecords> = {
   signingKey: null,
   storedBytes: null,
   projectUsage: null,
+  replacedResults: null,
   token: null,
   workerCredential: null,
 };

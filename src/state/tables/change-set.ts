@@ -36,6 +36,7 @@ import { takesJobs } from '../../matching/feasibility.ts';
 import { isInProject } from '../../projects/project-settings.ts';
 import type { ProjectStoredBytes } from '../../projects/stored-bytes.ts';
 import type { Schedule } from '../../schedules/schedule.ts';
+import { hasFailedAttempt, replaceResults } from '../jobs/replaced-results.ts';
 import { AuditTrail } from './audit-trail.ts';
 import { clusterHas } from './cluster-level.ts';
 import { allocate, deallocate, enterJob, leaveJob, setScheduleDue } from './derived.ts';
@@ -131,6 +132,7 @@ export class ChangeSet extends TableChanges {
     if (hasLeftRunner) {
       this.countUsage(before, after, this.now.at);
       this.#countAtWorker(before, after);
+      if (hasFailedAttempt(before, after)) replaceResults(this, after, this.now.index);
       this.#passRoomToSuccessor(before);
     }
   }

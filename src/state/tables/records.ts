@@ -268,6 +268,17 @@ export interface CacheDiscardRecord {
   readonly index: number;
 }
 
+/** A slot of the table that says which results of jobs are replaced (`jobs/replaced-results.ts`). */
+export interface ReplacedResultsRecord {
+  /** The project, the section and the key that have last used the slot. */
+  readonly subject: string;
+  /** A result of that subject is replaced if its key was read before this log index. */
+  readonly before: number;
+  /** The same index for all other subjects of the slot. */
+  readonly ofOthers: number;
+  readonly changedAt: Timestamp;
+}
+
 /** The single record with the values of the whole cluster. */
 export interface ClusterRecord {
   readonly clusterId: string;

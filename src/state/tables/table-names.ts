@@ -53,6 +53,7 @@ const NAMED = {
   pool: 'pools',
   poolUse: 'pools',
   projectUsage: 'projectUsage',
+  replacedResults: 'spec.reuse',
   repository: 'repositories',
   repositoryEvent: 'repositories',
   repositoryHead: 'repositories',

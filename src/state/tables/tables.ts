@@ -25,6 +25,7 @@ import { NameTable } from './name-table.ts';
 import { ProjectTable } from './project-table.ts';
 import type {
   CacheDiscardRecord,
+  ReplacedResultsRecord,
   ClusterRecord,
   FollowUpRecord,
   IdempotencyRecord,
@@ -135,6 +136,10 @@ export class Tables {
   /** Key: the name of the project. */
   readonly cacheDiscards = new Table<'cacheDiscard', string, CacheDiscardRecord>('cacheDiscard', {
     counts: [{ limit: 'cacheDiscards', projectOf: ({ project }) => project }],
+  });
+  /** Key: the number of the slot. A record outlasts every result that it replaces. */
+  readonly replacedResults = new Table<'replacedResults', string, ReplacedResultsRecord>('replacedResults', {
+    expiresAt: ({ changedAt }) => changedAt + LIMITS.timeoutMaxMs + LIMITS.retentionMaxMs,
   });
   readonly schedules = new ProjectTable<'schedule', Schedule>('schedule', {
     nameOf: nameOfSchedule,

@@ -3,7 +3,7 @@ import { secretKey } from '../../../src/access/secret.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import { isOfProtectedRef } from '../../../src/jobs/caches.ts';
 import { type FinalJob, isFinal, type Job } from '../../../src/jobs/job.ts';
-import { maxAgeMsOf } from '../../../src/jobs/reusable-job.ts';
+import { maxAgeMsOf, readersOf, resultKeyOf, sectionOf } from '../../../src/jobs/reusable-job.ts';
 import type { ChangeEvent } from '../../../src/state/apply.ts';
 import type { Reference } from '../reference.ts';
 import type { Tally } from '../support/tally.ts';
@@ -26,6 +26,8 @@ export class ReuseLedger {
   /** For each job, the log index of its submission and that of its miss. */
   readonly #submittedIn = new Map<JobId, number>();
   readonly #missedIn = new Map<JobId, number>();
+  /** The jobs whose last attempt has failed, as they were then. */
+  readonly #failures: Job[] = [];
   /** The outputs that are evicted, each with the last log index before that. */
   readonly evictedAfter = new Map<string, number>();
 
@@ -53,6 +55,7 @@ export class ReuseLedger {
       this.#missedIn.set(job.id, job.index);
       this.#tally.add(`reuse: miss, ${job.reuse.miss.cause}`);
     }
+    if (job.state === 'failed' && job.past.at(-1)?.outcome === 'failed') this.#failures.push(job);
     if (job.reuse?.kind === 'hit' && isFinal(job)) this.#checkHit(job, this.jobs.get(job.reuse.source));
   }
 
@@ -71,6 +74,14 @@ export class ReuseLedger {
     check(job.submittedAt - source.finalAt <= maxAgeMsOf(job.spec), 'no result is older than maxAge');
     check((this.evictedAfter.get(outputs) ?? Infinity) >= submittedIn, 'evicted outputs are a miss');
     check((this.#missedIn.get(source.id) ?? 0) > discardedIn, 'discarded results are a miss');
+    const key = resultKeyOf(source);
+    const isOverruling = (failure: Job): boolean =>
+      failure.plan.project === job.plan.project &&
+      resultKeyOf(failure)?.hash === key?.hash &&
+      readersOf(failure).includes(sectionOf(job)) &&
+      failure.index > (key?.readAt ?? 0) &&
+      failure.index < submittedIn;
+    check(!this.#failures.some(isOverruling), 'no success is reused after an equal job has failed');
     check(job.spec.reuse?.fresh !== true, 'a fresh job runs');
   }
 }

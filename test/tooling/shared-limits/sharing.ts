@@ -140,6 +140,10 @@ export const SHARING: Readonly<Record<LimitName, Sharing>> = {
   ...explained(['bucketWaitMs'], 'This time applies to each attempt separately.'),
   ...explained(['pools', 'machines'], 'Only administrators set pools and their sizes.'),
   ...explained(['projectUsageRecords'], 'It refuses nothing: the usage of further projects is counted together.'),
+  ...explained(
+    ['replacedResults'],
+    'It refuses nothing: a job whose key shares a slot with two others runs once more.',
+  ),
   ...explained(['projectUsageMonths'], 'This time applies to each project separately.'),
   ...explained(['poolUseRecords'], 'It refuses nothing: the hours of further projects are counted together.'),
   ...explained(

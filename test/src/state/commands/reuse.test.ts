@@ -1,11 +1,25 @@
 import { describe, expect, it } from 'vitest';
 import { toJobView } from '../../../../src/api/views/job-view.ts';
+import type { FinalJob } from '../../../../src/jobs/job.ts';
 import { whyNotReusable } from '../../../../src/jobs/reusable-job.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
+import { isReplaced } from '../../../../src/state/jobs/replaced-results.ts';
 import { secretsVersionOf } from '../../../../src/state/jobs/result-keys.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { LATEST_LEVEL } from '../../../../src/state/tables/cluster-level.ts';
-import { assign, cancel, ended, I1, jobId, R1, register, setQueue, submit, TestReplica } from '../../builders.ts';
+import {
+  assign,
+  cancel,
+  ended,
+  FAILED,
+  I1,
+  jobId,
+  R1,
+  register,
+  setQueue,
+  submit,
+  TestReplica,
+} from '../../builders.ts';
 import { resultKey, sourceAttempt } from '../../reuse-builders.ts';
 
 const setSecret = (sealed: string): Command => ({ kind: 'setSecret', project: 'default', name: 'TOKEN', sealed });
@@ -28,7 +42,7 @@ function waiting(spec: Partial<JobSpec> = {}) {
     ranMs: 7,
   };
   const miss: Command = { kind: 'missResult', ...named, miss: { cause: 'new' } };
-  return { replica, hit, miss };
+  return { replica, hit, miss, key };
 }
 
 describe('a job that asks for reuse', () => {
@@ -72,6 +86,32 @@ describe('a job that asks for reuse', () => {
     replica.system(ended(1, 1));
     expect(replica.job(1).state).toBe('succeeded');
     expect(whyNotReusable(replica.job(1))).toBe(expected);
+  });
+
+  it.each([
+    ['is new', 'new', [], false],
+    ['is fresh', 'fresh', [], true],
+    ['has failed', 'new', [assign(1, 1), ended(1, 1, FAILED)], true],
+  ] as const)('replaces earlier results in the state if it %s', (_, cause, steps, expected) => {
+    const { replica, miss, key } = waiting();
+    replica.system({ ...miss, miss: { cause } } as Command, ...steps);
+    replica.reload();
+    const isGone = (some: object) => isReplaced(replica.state, replica.job(1), { ...key, ...some });
+    expect(isGone({ readAt: key.readAt - 1 })).toBe(expected);
+    expect(isGone({ readAt: replica.index })).toBe(false);
+    expect(isGone({ readAt: 0, hash: 'another' })).toBe(false);
+  });
+
+  it('is looked up again when a user retries it, but gets no hit', () => {
+    const { replica, hit, miss } = waiting();
+    replica.system(miss, assign(1, 1), ended(1, 1, FAILED));
+    replica.local({ kind: 'retry', job: jobId(1), record: replica.job(1) as FinalJob });
+    expect(replica.job(1)).toMatchObject({ state: 'waiting', why: 'reuse' });
+    const { index } = replica.job(1);
+    expect(replica.system({ ...hit, index } as Command, { ...miss, index } as Command)).toMatchObject([
+      { ok: false },
+      { ok: true },
+    ]);
   });
 
   it('gets a sandbox, and is refused as a plain process without a system', () => {
