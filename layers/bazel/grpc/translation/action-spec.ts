@@ -9,6 +9,7 @@ import { largeSpecSchema } from '../../../../src/jobs/check-spec.ts';
 import { expectIsolationFits } from '../../../../src/jobs/isolation.ts';
 import { DEFAULT_PRIORITY } from '../../../../src/jobs/plan.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
+import { requireOfWorkers } from '../../../../src/jobs/worker-level.ts';
 import type {
   Action,
   Command,
@@ -99,6 +100,10 @@ function specWithProperties(request: ActionRequest, options: ActionOptions, prop
     infeasible: 'refuse',
     retention: '1d',
     ...ofPlatform,
+    // An older worker would not report the kill of a subprocess.
+    ...(options.usesEstimates === true && {
+      constraints: [...(ofPlatform.constraints ?? []), requireOfWorkers('memoryRetries')],
+    }),
   });
 }
 

@@ -4,6 +4,7 @@ import { PROTECTED_LABEL } from '../../../../src/jobs/caches.ts';
 import { DECLARED_SIZE_LABEL } from '../../../../src/jobs/more-memory.ts';
 import { REF_NAME_LABEL } from '../../../../src/jobs/listed-checkout.ts';
 import { LOCAL_CHANGES_LABEL } from '../../../../src/jobs/ref-trust.ts';
+import { requireOfWorkers } from '../../../../src/jobs/worker-level.ts';
 import type { JobInputs, JobSpec } from '../../../../src/api/fields/job-spec.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { levelHas } from '../../../../src/base/features.ts';
@@ -106,7 +107,9 @@ export function scriptSpec(start: PipelineJobStart<ScriptJob>, placement: Submis
   const { constraints = [], access = offered } = run.settings.template;
   const { resources, limits } = sizeOf(start, variables, ciJob);
   const machine = isIgnored ? machineForTags(tags) : { constraints: tags.map(constraintOf), hasGpu: false };
-  const required = [...constraints, ...machine.constraints];
+  // An older worker would not report the kill of a subprocess.
+  const ofSize = start.usesDeclaredSize === true ? [requireOfWorkers('memoryRetries')] : [];
+  const required = [...constraints, ...machine.constraints, ...ofSize];
   const template = { constraints: required, outputs: ciJob.artifacts.size > 0 ? [REGISTRY_ADDRESS_FILE] : [] };
   const { whyUnprivileged, level } = placement;
   const { spec, settings, subtree } = translateJob({ ...ciJob, warnings, whyUnprivileged }, template, level);

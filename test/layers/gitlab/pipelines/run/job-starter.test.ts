@@ -9,6 +9,7 @@ import type { Problem } from '../../../../../src/api/views/views.ts';
 import { ApiError } from '../../../../../src/client/http/client-error.ts';
 import { isolationLabel, isPrivileged } from '../../../../../src/jobs/isolation.ts';
 import type { JobSpec } from '../../../../../src/jobs/spec.ts';
+import { requireOfWorkers } from '../../../../../src/jobs/worker-level.ts';
 
 const FORBIDDEN = { status: 403, code: 'forbidden', field: 'access' };
 const OLD_CLUSTER = { status: 409, code: 'needsUpgrade' };
@@ -135,7 +136,9 @@ it('a job keeps its tag if only its declared size needs a worker that has just s
   const capacity = ({ resources }: JobSpec) => ({ platforms: [], needsRestart: resources?.memory !== undefined });
   const start = await prepareJob(job, accept, {}, {}, 6, capacity);
   await start();
-  expect(specs).toMatchObject([{ constraints: ['fast == yes'], resources: { memory: expect.anything() } }]);
+  expect(specs).toMatchObject([
+    { constraints: ['fast == yes', requireOfWorkers('memoryRetries')], resources: { memory: expect.anything() } },
+  ]);
 });
 
 it.each([
