@@ -1,6 +1,7 @@
 import type { CacheSection } from '../../access/cache-section.ts';
 import { hash32 } from '../../base/hash.ts';
 import { LIMITS } from '../../base/limits.ts';
+import { isOfProtectedRef } from '../../jobs/caches.ts';
 import type { Job } from '../../jobs/job.ts';
 import { readersOf, resultKeyOf, sectionOf } from '../../jobs/reusable-job.ts';
 import type { ResultKey } from '../../jobs/reuse.ts';
@@ -18,7 +19,9 @@ export function replaceResults(changes: ChangeSet, job: Job, before: number): vo
   const key = resultKeyOf(job);
   if (key === undefined) return;
   const { replacedResults } = changes.state;
-  for (const section of readersOf(job)) {
+  // A protected ref with local changes stores no protected result, but it may end one, which causes only a miss.
+  const sections = isOfProtectedRef(job.spec) ? (['protected', 'unprotected'] as const) : readersOf(job);
+  for (const section of sections) {
     const subject = subjectOf(job, section, key);
     const known = replacedResults.get(slotOf(subject));
     const ofOthers = Math.max(

@@ -12,7 +12,7 @@ function table() {
     put: (map: Map<string, unknown>, key: string, value: unknown) => map.set(key, value),
   };
   const jobOf = (hash: string, some: object) =>
-    ({ plan: { project: 'p' }, reuse: { kind: 'miss', key: { hash } }, ...some }) as unknown as Job;
+    ({ spec: {}, plan: { project: 'p' }, reuse: { kind: 'miss', key: { hash } }, ...some }) as unknown as Job;
   return {
     state,
     replace: (hash: string, before: number, some = {}) => replaceResults(changes as never, jobOf(hash, some), before),
@@ -30,6 +30,8 @@ it('a branch replaces results only for branches, and a protected ref for all', (
   expect(isGone('a', 4, ofMain)).toBe(false);
   expect(isGone('b', 4)).toBe(true);
   expect(isGone('b', 4, ofMain)).toBe(true);
+  replace('c', 5, { spec: { labels: { 'ref.protected': 'true', 'ref.changed': 'true' } } });
+  expect(isGone('c', 4, ofMain)).toBe(true);
 });
 
 it('more keys than slots bring no replaced result back', () => {
