@@ -17,7 +17,12 @@ export interface Enclosure extends Pick<JobSpec, 'network' | 'secrets'>, Pick<Jo
 /** The rights with which the jobs of a group were written. */
 export interface Author extends Rights {
   /** The job that wrote the group's jobs. Absent unless the author is a job with access to its project. */
-  readonly job?: Enclosure & { readonly depth: number; readonly ofProtectedRef?: true };
+  readonly job?: Enclosure & {
+    readonly depth: number;
+    readonly ofProtectedRef?: true;
+    /** The environment of the deployment that the job is, or is a part of. */
+    readonly deployment?: string;
+  };
 }
 
 /** The number of jobs of a group in each state. */

@@ -240,7 +240,7 @@ export interface JobBase {
   readonly hasProtectedResults?: true;
   /** Set if the job that submitted it asked for reuse, or has this field itself. */
   readonly belowReusableJob?: true;
-  /** The environment to which the job's parent or `awaitedBy` deploys, or else their value of this field. */
+  /** The environment of the deployment that the job's parent, its `awaitedBy` or its group's creator is a part of. */
   readonly deploymentAbove?: string;
   /** Set if the job belongs to the pipeline of a connected repository, or descends from a job that does. */
   readonly trust?: RefTrust;

@@ -626,7 +626,7 @@ class Job(_Job, total=False):
     awaitedBy: str
     """The id of a job that waits for this one. That job may also be its parent."""
     deploymentAbove: str
-    """The environment to which a job above this one deploys, through `parent` or `awaitedBy`."""
+    """The environment of the deployment that has started this job or its group, or that waits for it."""
     reuse: ReuseOutcome
     """The outcome of the search for an earlier result. Absent unless the job asks for `reuse` and has one."""
 

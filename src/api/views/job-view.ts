@@ -99,7 +99,7 @@ export const jobView = z
       .describe('The id of a job that waits for this one. That job may also be its parent.'),
     deploymentAbove: z
       .exactOptional(z.string())
-      .describe('The environment to which a job above this one deploys, through `parent` or `awaitedBy`.'),
+      .describe('The environment of the deployment that has started this job or its group, or that waits for it.'),
     group: z.string().nullable(),
     schedule: z
       .object({

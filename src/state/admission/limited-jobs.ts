@@ -16,6 +16,7 @@ import { LIMITS } from '../../base/limits.ts';
 import { isRefusal, type Refusal, refuse } from '../../base/refusal.ts';
 import { clusterImage, qualifiedImageName, isClusterOnly } from '../../content/images/image-name.ts';
 import { isOfProtectedRef } from '../../jobs/caches.ts';
+import { deploymentAround } from '../../jobs/debug-copy.ts';
 import type { Author } from '../../jobs/group.ts';
 import { imagesOf, isolationOf, isPrivileged } from '../../jobs/isolation.ts';
 import type { Job } from '../../jobs/job.ts';
@@ -96,16 +97,15 @@ export function limitedRightsOf(state: ClusterState, caller: Caller, project: st
 const NO_LIMITS: JobLimits = { priority: LIMITS.priorityMax, isolation: [...DEFAULT_ALLOWED_ISOLATIONS, 'process'] };
 
 /** Returns the rights for work that is submitted on behalf of a job, which may do no more than the job's children. */
-function rightsOfParent(
-  state: ClusterState,
-  { spec, limits, depth = 0, inCi }: Job,
-  project: string,
-): Author | undefined {
+function rightsOfParent(state: ClusterState, creator: Job, project: string): Author | undefined {
+  const { spec, limits, depth = 0, inCi } = creator;
   const grant = { projects: [project], scopes: ROLES.submitter };
   if (spec.access !== 'project') return limits && { scopes: [], grants: [{ ...grant, ...limits, access: 'own' }] };
   const { network, secrets } = spec;
+  const deployment = clusterHas(state, 'debugCopies') ? deploymentAround(creator) : undefined;
   const job = {
     depth,
+    ...(deployment !== undefined && { deployment }),
     isolation: isolationOf(spec),
     ...(network && { network }),
     ...(secrets && { secrets }),

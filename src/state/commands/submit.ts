@@ -165,10 +165,12 @@ function createJob(
   return meetDependencies(submitJob(submission, now), related.outcomes, now);
 }
 
-function deploymentAbove(state: ClusterState, { parent, awaitedBy }: Job['plan']): Pick<Job, 'deploymentAbove'> {
+function deploymentAbove(state: ClusterState, { parent, awaitedBy, group }: Job['plan']): Pick<Job, 'deploymentAbove'> {
+  if (!clusterHas(state, 'debugCopies')) return {};
   const id = parent ?? awaitedBy;
-  const above = id === undefined || !clusterHas(state, 'debugCopies') ? undefined : state.jobs.get(id);
-  const environment = above && deploymentAround(above);
+  const above = id === undefined ? undefined : state.jobs.get(id);
+  const author = group === null ? undefined : state.groups.get(group)?.rights?.job;
+  const environment = (above && deploymentAround(above)) ?? author?.deployment;
   return environment === undefined ? {} : { deploymentAbove: environment };
 }
 

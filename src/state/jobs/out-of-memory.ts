@@ -16,8 +16,13 @@ import { demandOverLimit, whyNoMachine } from '../admission/planning.ts';
 import { clusterHas } from '../tables/cluster-level.ts';
 import { type ClusterState, queueSettingsOf } from '../tables/state.ts';
 
-/** The end of a command that has ignored the kill of a subprocess. Clients would take its exit code for a success. */
-const KILLED = { outcome: 'failed', exitCode: null, signal: 'SIGKILL' } as const;
+/**
+ * Returns the failed end of a command that has ignored the kill of a subprocess. Clients would take its exit code for a
+ * success, and later jobs its outputs for complete.
+ */
+function asKilled({ outputs: _, ...end }: AttemptEnd): AttemptEnd {
+  return { ...end, outcome: 'failed', exitCode: null, signal: 'SIGKILL' };
+}
 
 /**
  * Decides whether a job that has run out of memory is retried with more. It is not if it would then wait for ever.
@@ -34,7 +39,7 @@ export function withNextMemory(
   const { spec, plan, past } = job;
   const maxBytes = maxMemoryOf(spec, queueSettingsOf(state, plan.queue).retryMemoryBytes);
   const isStrict = maxBytes !== undefined || spec.labels?.[DECLARED_SIZE_LABEL] !== undefined;
-  const end: AttemptEnd = isStrict && reported.outcome === 'succeeded' ? { ...reported, ...KILLED } : reported;
+  const end = isStrict && reported.outcome === 'succeeded' ? asKilled(reported) : reported;
   if (maxBytes === undefined || end.outcome !== 'failed') return end;
   const without = (why: string): AttemptEnd => ({ ...end, reason: `${end.reason}; it gets no more memory: ${why}` });
   const hasAsked = maxMemoryOf(spec, undefined) !== undefined;

@@ -277,6 +277,22 @@ describe("the copy of a pipeline's job", needs('sandboxes'), () => {
     expect(await debug(id, '')).toMatchObject({ code: 2, stderr: expect.stringContaining('deploys to live') });
   });
 
+  it('asks before it repeats a job of a pipeline that a deployment has started and left', async () => {
+    const inner = JSON.stringify({ migrate: { script: 'true' } });
+    const script = [
+      `mkdir inner && cd inner && echo '${inner}' >.gitlab-ci.yml`,
+      'quorate pipeline run --cpu 0.1 --detach',
+    ];
+    await pipeline({ ship: { script, environment: 'live' } });
+    const { id } = await waitUntil(
+      'the inner job',
+      async () =>
+        (await client.jobs.list({ project: 'shop' })).items.find(({ spec }) => spec.name === 'migrate') ?? null,
+    );
+    await client.jobs.wait(id);
+    expect(await debug(id, '')).toMatchObject({ code: 2, stderr: expect.stringContaining('deploys to live') });
+  });
+
   it('finds in its service what the failure has left', needs('containers', 'busybox'), async () => {
     const root = join(cluster().folder, 'image');
     mkdirSync(join(root, 'bin'), { recursive: true });

@@ -105,10 +105,10 @@ export function scriptSpec(start: PipelineJobStart<ScriptJob>, placement: Submis
   ];
   const offered = levelHas(placement.level, 'spec.access') ? placement.access : undefined;
   const { constraints = [], access = offered } = run.settings.template;
-  const { resources, limits } = sizeOf(start, variables, ciJob);
+  const { resources, limits, hasOwnMemory } = sizeOf(start, variables, ciJob);
   const machine = isIgnored ? machineForTags(tags) : { constraints: tags.map(constraintOf), hasGpu: false };
   // An older worker would not report the kill of a subprocess.
-  const ofSize = start.usesDeclaredSize === true ? [requireOfWorkers('memoryRetries')] : [];
+  const ofSize = hasOwnMemory ? [requireOfWorkers('memoryRetries')] : [];
   const required = [...constraints, ...machine.constraints, ...ofSize];
   const template = { constraints: required, outputs: ciJob.artifacts.size > 0 ? [REGISTRY_ADDRESS_FILE] : [] };
   const { whyUnprivileged, level } = placement;
@@ -127,7 +127,7 @@ export function scriptSpec(start: PipelineJobStart<ScriptJob>, placement: Submis
       ...common.labels,
       ...(hasProtectedRef(start) && { [PROTECTED_LABEL]: 'true' }),
       ...(declared !== null && refLabelOf(variables)),
-      ...(start.usesDeclaredSize === true && { [DECLARED_SIZE_LABEL]: 'true' }),
+      ...(hasOwnMemory && { [DECLARED_SIZE_LABEL]: 'true' }),
     },
     dependsOn: artifactsFrom.map((id) => ({ job: id, on: 'finished' })),
     inputs: {
@@ -158,9 +158,9 @@ function sizeOf(
   { run, usesDeclaredSize }: PipelineJobStart<ScriptJob>,
   variables: Variables,
   { image, services }: CiJob,
-): Pick<JobSpec, 'resources' | 'limits'> {
+): Pick<JobSpec, 'resources' | 'limits'> & { readonly hasOwnMemory: boolean } {
   const { resources } = run.settings.template;
-  if (usesDeclaredSize !== true) return { resources };
+  if (usesDeclaredSize !== true) return { resources, hasOwnMemory: false };
   const lookupWith = (own: readonly CiVariable[]): SizeLookup => {
     const all = new Variables([...variables, ...own]);
     return (key) => all.expand(`$${key}`);
@@ -168,7 +168,11 @@ function sizeOf(
   const ofServices = image === null ? [] : services.map((service) => lookupWith(service.variables));
   const declared = declaredSizeOf(lookupWith([]), ofServices);
   const hasLimits = Object.keys(declared.limits).length > 0;
-  return { resources: { ...resources, ...declared.resources }, ...(hasLimits && { limits: declared.limits }) };
+  return {
+    resources: { ...resources, ...declared.resources },
+    ...(hasLimits && { limits: declared.limits }),
+    hasOwnMemory: declared.resources.memory !== undefined,
+  };
 }
 
 /** Returns the fields of `inputs` that select the listed files of the checkout. */

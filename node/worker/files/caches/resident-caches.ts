@@ -58,7 +58,7 @@ export class ResidentCaches implements CachePolicy {
     const origin = this.#origins.get(originKey(ended));
     this.#origins.delete(originKey(ended));
     const stats = await statFolder(ended);
-    if (stats === null || ended.outcome === 'lost') return;
+    if (stats === null || ended.outcome === 'lost' || ended.outcome === 'outOfMemory') return;
     let mayStay = ended.isPrivate(stats);
     // A folder that cannot be measured may not stay, because it would escape the limits of the machine.
     const bytes = await diskUsage(folder, performance.now() + MEASURE_MS, 'fileSizes', () => (mayStay = false));

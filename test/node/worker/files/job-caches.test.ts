@@ -334,7 +334,7 @@ describe('resident caches', () => {
       await mkdir(deps, { recursive: true });
       const end = async (
         sizes: Record<string, number> = {},
-        outcome: 'succeeded' | 'cancelled' | 'lost' = 'succeeded',
+        outcome: 'succeeded' | 'cancelled' | 'lost' | 'outOfMemory' = 'succeeded',
       ) => {
         for (const [name, bytes] of Object.entries(sizes)) await writeFile(join(deps, name), 'x'.repeat(bytes));
         return caches.store(job, work, outcome);
@@ -355,6 +355,13 @@ describe('resident caches', () => {
     expect(jobs.map(({ files }) => files)).toEqual([[], ['a', 'b', 'c'], ['a']]);
     await jobs[1]?.end();
     expect(names()).toMatchObject([{ bytes: 210 }]);
+  });
+
+  it('lose what an attempt has written that ran out of memory', async () => {
+    const { begin } = await openMachine();
+    await (await begin()).end({ whole: 100 });
+    await (await begin()).end({ half: 1 }, 'outOfMemory');
+    expect((await begin()).files).toEqual(['whole']);
   });
 
   it('share no file with the blobs', async () => {

@@ -80,6 +80,14 @@ it.each([
   expect(replica.job(1)).toMatchObject(job);
 });
 
+it('a job that fails because a subprocess ran out of memory keeps no outputs', () => {
+  const replica = withJob({ labels: { 'quorate.declared-size': 'true' }, outputs: ['out'] });
+  const outputs = { rootDigest: `sha256:${'a'.repeat(64)}`, entries: 1, bytes: 1 };
+  replica.system(assign(1, 1), ended(1, 1, { ...KILLED, outcome: 'succeeded', exitCode: 0, outputs }));
+  expect(replica.job(1).state).toBe('failed');
+  expect(replica.job(1).past[0]).not.toHaveProperty('outputs');
+});
+
 it("a queue's maximum repeats no deployment", () => {
   const replica = withJob({ labels: { environment: 'production' } });
   replica.local(setQueue('default', { retryMemoryBytes: 1024 * MIB }));

@@ -25,6 +25,8 @@ const SESSION = shellCode(readFileSync(new URL('./session.sh', import.meta.url),
 const HOOK = shellCode(readFileSync(new URL('./hook.sh', import.meta.url), 'utf8'));
 /** The PATH of the job may lack the programs of these scripts. The command gets that PATH back. */
 const FIND_PROGRAMS = 'quorate_path=$PATH; PATH=$PATH:/usr/bin:/bin';
+/** The room for the processes of these scripts, which would otherwise use up the original's limit. */
+const OWN_PROCESSES = 16;
 const KEEP_INPUT = '(umask 77 && cat >"$quorate_pipe.stdin") || exit';
 
 /**
@@ -47,7 +49,6 @@ const FIELDS = {
   inputs: 'kept',
   logTransfers: 'kept',
   resources: 'kept',
-  limits: 'kept',
   infeasible: 'kept',
   resourceGroup: 'kept',
   command: 'replaced',
@@ -56,6 +57,7 @@ const FIELDS = {
   name: 'replaced',
   labels: 'replaced',
   constraints: 'replaced',
+  limits: 'replaced',
   caches: 'replaced',
   dependsOn: 'replaced',
   timeout: 'replaced',
@@ -83,7 +85,7 @@ const FIELDS = {
  */
 export function debugCopyOf(original: FinalJob, id: JobId, lifetimeMs = Infinity): JobSpec {
   const spec = specWithRaisedMemory(original.spec, original.past);
-  const { image, inputs, caches, helper } = spec;
+  const { image, inputs, caches, helper, limits } = spec;
   const producers = new Set(inputs?.outputsOf?.map(({ job }) => job));
   return {
     ...Object.fromEntries(Object.entries(spec).filter(([field]) => FIELDS[field as keyof JobSpec] === 'kept')),
@@ -94,6 +96,7 @@ export function debugCopyOf(original: FinalJob, id: JobId, lifetimeMs = Infinity
     ...(hasSteps(spec) && { stdin: `quorate_copy=true\n${spec.stdin}` }),
     labels: { [DEBUG_LABEL]: original.id },
     constraints: [...(spec.constraints ?? []), `${EXEC_LABEL} != no`, requireOfWorkers('debugCopies')],
+    ...(limits && { limits: withOwnProcesses(limits) }),
     ...(helper?.before && { helper: { before: helper.before } }),
     ...(caches && { caches: caches.filter(({ mode }) => mode !== 'write').map((one) => ({ ...one, mode: 'read' })) }),
     ...(producers.size > 0 && { dependsOn: Array.from(producers, (job) => ({ job, on: 'finished' })) }),
@@ -101,6 +104,11 @@ export function debugCopyOf(original: FinalJob, id: JobId, lifetimeMs = Infinity
     queueTimeout: `${LIMITS.debugQueueMs}ms`,
     retry: 'never',
   };
+}
+
+function withOwnProcesses({ processes, ...others }: NonNullable<JobSpec['limits']>): JobSpec['limits'] {
+  if (processes === undefined) return others;
+  return { ...others, processes: Math.min(processes + OWN_PROCESSES, LIMITS.jobProcessesMax) };
 }
 
 /** Leaves time for the shell after the command, as far as the original's pool can still run the copy. */

@@ -142,6 +142,17 @@ it('a job keeps its tag if only its declared size needs a worker that has just s
 });
 
 it.each([
+  [{ KUBERNETES_MEMORY_LIMIT: '1Gi' }, 'true'],
+  [{ KUBERNETES_MEMORY_LIMIT: '' }, undefined],
+  [{ KUBERNETES_CPU_REQUEST: '1' }, undefined],
+])('a job with %j has the label of a declared size: %s', async (variables, label) => {
+  const specs: JobSpec[] = [];
+  const start = await prepareJob({ variables }, (spec: JobSpec) => (specs.push(spec), null), {}, {}, 6);
+  await start();
+  expect(specs[0]?.labels?.['quorate.declared-size']).toBe(label);
+});
+
+it.each([
   ['PIPELINE_1', 'start a new pipeline'],
   ['KEY', 'no secret KEY'],
 ])('says what to do if the secret %s is missing', async (name, advice) => {

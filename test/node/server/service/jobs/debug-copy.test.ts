@@ -42,3 +42,7 @@ it("the copy of a schedule's job has the variables of the schedule", () => {
     QUORATE_SCHEDULE: 'nightly',
   });
 });
+
+it('a copy has the limits of its original, with room for its own processes', () => {
+  expect(copyOf({ limits: { memory: '1GiB', processes: 8 } }).limits).toEqual({ memory: '1GiB', processes: 24 });
+});
