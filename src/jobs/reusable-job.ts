@@ -28,8 +28,8 @@ export function readersOf({ hasProtectedResults }: Job): readonly CacheSection[]
 }
 
 /** Whether a job has to run although an equal one has succeeded. A user who retries a job wants that too. */
-export function wantsFreshResult({ spec, past }: Job): boolean {
-  return spec.reuse?.fresh === true || past.length > 0;
+export function wantsFreshResult({ spec, revivals = 0 }: Job): boolean {
+  return spec.reuse?.fresh === true || revivals > 0;
 }
 
 /** Whether a job asked for reuse or descends from one that did. Its token then reaches only what the job has. */

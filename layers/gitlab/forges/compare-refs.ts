@@ -2,7 +2,7 @@ import { newId } from '../../../node/platform/new-id.ts';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import { formatCount } from '../../../src/api/wording/format.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
-import type { Command } from '../../../src/state/index.ts';
+import type { ClusterState, Command } from '../../../src/state/index.ts';
 import {
   hasMoved,
   headKey,
@@ -54,25 +54,30 @@ export async function compareRefs(context: ForgeContext, repository: Repository,
 }
 
 /**
- * Records the new tags without starting their pipelines, if they are so many that they come from an import, or if the
- * cluster was restored. Their pipelines would release old versions.
- * @throws OutsideFailure
+ * Returns why the new ones among these tags must start no pipeline, or null if they may. Their pipelines would release
+ * old versions if they are so many that they come from an import, or if the cluster was restored.
  */
-export async function skipImportedTags(context: ForgeContext, repository: Repository, current: Refs): Promise<void> {
+export function whyTagsAreSkipped(state: ClusterState, repository: Repository, refs: Iterable<string>): string | null {
+  const { length } = [...refs].filter((ref) => isNewTag(state, repository, ref));
+  if (repository.isRestored && length > 0)
+    return `${formatCount(length, 'tag')} from after the restored backup may have run already`;
+  if (length <= LIMITS.forgeNewTags) return null;
+  return `${length} tags have appeared at once, which is more than ${LIMITS.forgeNewTags} (forgeNewTags)`;
+}
+
+export function isNewTag(state: ClusterState, { id: repository }: Repository, ref: string): boolean {
+  return parseRef(ref).kind === 'tag' && !state.of(GitlabTables).repositoryHeads.has(headKey({ repository, ref }));
+}
+
+/** Records the tags that must start no pipeline. That also ends the state after a restore. */
+async function skipImportedTags(context: ForgeContext, repository: Repository, current: Refs): Promise<void> {
   const { id, isRestored } = repository;
   const { state } = context.replica;
-  const { repositoryHeads } = state.of(GitlabTables);
-  const isNew = (ref: string): boolean =>
-    parseRef(ref).kind === 'tag' && !repositoryHeads.has(headKey({ repository: id, ref }));
   const hasRoom = refuseMoreRefs(state, repository, 1) === null;
-  const tags = new Map([...current].filter(([ref]) => hasRoom && isNew(ref)));
-  if (isRestored !== true && tags.size <= LIMITS.forgeNewTags) return;
-  await recordRefs(context, id, tags);
-  if (tags.size === 0) return;
-  const ignored = isRestored
-    ? `${formatCount(tags.size, 'tag')} from after the restored backup may have run already`
-    : `${tags.size} tags have appeared at once, which is more than ${LIMITS.forgeNewTags} (forgeNewTags)`;
-  await propose(context, [{ ...POLLED, id, event: newId(), ref: null, ignored }]);
+  const tags = new Map([...current].filter(([ref]) => hasRoom && isNewTag(state, repository, ref)));
+  const ignored = whyTagsAreSkipped(state, repository, tags.keys());
+  if (ignored !== null || isRestored) await recordRefs(context, id, tags);
+  if (ignored !== null) await propose(context, [{ ...POLLED, id, event: newId(), ref: null, ignored }]);
 }
 
 /**

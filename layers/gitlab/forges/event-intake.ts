@@ -20,7 +20,7 @@ import type { Pipeline } from '../rules/pipelines/pipeline.ts';
 import type { EventStep } from '../state/event-commands.ts';
 import { findUntestedRefs, isSourceOfRequest, lacksEvent } from '../state/repository-events.ts';
 import { GitlabTables } from '../state/tables.ts';
-import { compareRefs, skipImportedTags } from './compare-refs.ts';
+import { compareRefs, isNewTag, whyTagsAreSkipped } from './compare-refs.ts';
 import { FORGE_TIMES, type ForgeContext } from './forge-context.ts';
 import { lookAtRef, type SeenRef } from './look-at-ref.ts';
 import { OutsideFailure } from './outside-requests.ts';
@@ -100,13 +100,15 @@ export class EventIntake {
   async #examine(repository: Repository, event: EventWithRef, signal: AbortSignal): Promise<void> {
     const { repositoryHeads, repositoryEvents, pipelines } = this.#tables;
     const forge = this.#context.forges.clientOf(repository);
-    if (event.cause === 'delivery' && parseRef(event.ref).kind === 'tag' && !repositoryHeads.has(headKey(event))) {
+    const { replica } = this.#context;
+    if (event.cause === 'delivery' && isNewTag(replica.state, repository, event.ref)) {
       const { commits } = await forge.listRefs(['refs/tags/'], signal);
-      await skipImportedTags(
-        this.#context,
-        repository,
-        new Map(commits.entries().map(([ref, commit]) => [ref, { commit }])),
-      );
+      const reason = whyTagsAreSkipped(replica.state, repository, commits.keys());
+      if (reason !== null) {
+        // The comparison records these tags, so that a later tag starts its pipeline again.
+        this.#pollAt = -Infinity;
+        return await this.#advance(event, null, { kind: 'end', stage: { kind: 'ignored', reason }, isRefGone: false });
+      }
     }
     const head = repositoryHeads.get(headKey(event));
     const seen = await lookAtRef(forge, repository, event.ref, signal);
@@ -118,7 +120,7 @@ export class EventIntake {
       previous,
       previousStatus: previous?.stage.kind === 'started' ? pipelines.get(previous.stage.pipeline)?.status : undefined,
       beforePrevious: previous && this.#pipelineBefore(previous),
-      isSourceOfRequest: isSourceOfRequest(this.#context.replica.state, event),
+      isSourceOfRequest: isSourceOfRequest(replica.state, event),
       isRepeated: ofCommit.some(({ id, ref }) => id !== event.id && ref === event.ref),
     });
     if (judgement.kind === 'end') {
@@ -129,7 +131,7 @@ export class EventIntake {
     assert(seen !== null, 'an accepted ref exists');
     await this.#includeSourceBranch(seen);
     await this.#advance(event, head?.event ?? null, this.#stepFor(repository, event, seen, judgement.before, head));
-    const untested = findUntestedRefs(this.#context.replica.state, this.#id);
+    const untested = findUntestedRefs(replica.state, this.#id);
     if (untested.some(({ commit }) => commit === seen.position.commit)) this.#pollAt = -Infinity;
   }
 

@@ -47,7 +47,8 @@ export function notePipelineResult(changes: ChangeSet, pipeline: Pipeline): void
   const subject =
     event === undefined ? `${subjectOfPipeline(pipeline)} local` : subjectOfPipeline({ ...pipeline, ref: event.ref });
   // A pipeline that waits for a manual job is summarized again whenever a user acts on it.
-  if (hasFailed && status === 'manual' && alerts.get(alertKey({ project, subject }))?.createdAt === createdAt) return;
+  const known = alerts.get(alertKey({ project, subject }));
+  if (hasFailed && status === 'manual' && known?.hasFailed === true && known.createdAt === createdAt) return;
   const words = ['pipeline', `${project}#${number ?? id}`, repository, ref, commit?.slice(0, 8)];
   noteResult(changes, {
     project,

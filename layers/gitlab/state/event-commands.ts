@@ -246,9 +246,12 @@ function endApprovalOfBranch(changes: ChangeSet, { repository, branches }: Repos
   if (!branches?.source) return;
   const { repositoryHeads, repositoryEvents } = changes.state.of(GitlabTables);
   const branch = { repository, ref: `refs/heads/${branches.source}` };
-  const event = repositoryEvents.get(repositoryHeads.get(headKey(branch))?.event ?? '');
-  if (event?.stage.kind !== 'needsApproval' || isSourceOfRequest(changes.state, branch)) return;
-  putEvent(changes, { ...event, stage: { kind: 'failed', reason: 'its pull request was closed before an approval' } });
+  const head = repositoryHeads.get(headKey(branch));
+  const event = repositoryEvents.get(head?.event ?? '');
+  if (head === undefined || event?.stage.kind !== 'needsApproval' || isSourceOfRequest(changes.state, branch)) return;
+  // The next request then asks for an approval again.
+  changes.put(repositoryHeads, headKey(head), { ...head, event: null });
+  abandonEvent(changes, event, 'its pull request was closed before an approval');
 }
 
 function acceptEvent(

@@ -66,7 +66,7 @@ export class LastRuns {
     await Promise.all(names.map((name) => this.#dependencies.store.put(name, Buffer.from(job.id))));
   }
 
-  /** Returns the run that an entry names, or null if its job was deleted or retried, or is not known for certain. */
+  /** Returns the run that an entry names, or null if its job was deleted, has no key now, or is not known for certain. */
   async #read(reader: Job, section: CacheSection, subject: readonly string[]): Promise<KeyedRun | null> {
     const { store, jobs } = this.#dependencies;
     const bytes = await store.get(entryName(reader, section, subject));

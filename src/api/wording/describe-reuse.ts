@@ -32,7 +32,7 @@ function describeMiss({ cause = 'new', job, changes = [], hasMoreChanges, detail
   return {
     new: 'no earlier job like it is known',
     changed: `changed since job ${job}: ${changed.join(', ')}`,
-    fresh: 'it asked for a fresh result',
+    fresh: 'it asked for a fresh result, or was retried',
     tooOld: `the equal job ${job} is older than its maxAge`,
     unsuccessful: `the equal job ${job} did not succeed at once`,
     replaced: `another equal job has failed or has replaced the result of job ${job}`,

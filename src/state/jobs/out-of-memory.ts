@@ -26,7 +26,7 @@ function asKilled({ outputs: _, ...end }: AttemptEnd): AttemptEnd {
 
 /**
  * Decides whether a job that has run out of memory is retried with more. It is not if it would then wait for ever.
- * A job that could get more, or has a declared size, fails even if only a subprocess was killed.
+ * A job that has a maximum or has declared its memory fails even if only a subprocess was killed.
  * @returns the end of the attempt, with the memory of the next one, or with the reason why that gets no more
  */
 export function withNextMemory(

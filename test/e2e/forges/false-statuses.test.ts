@@ -71,11 +71,24 @@ describe(
         gitea.ask(`POST /repos/${repo.name}/pulls`, { head: 'develop', base: 'main', title: 'Promote' }),
       );
       expect(await repo.verdictOf(commit, 'quorate / lint (pull request)')).toBe('success');
-      const waiting = await waitUntil('the event of the branch', async () => {
-        const { items } = await repo.client.call('GET /v1/repositories/:id/events', { params: { id } });
-        return items.find(({ state }) => state === 'needsApproval') ?? null;
-      });
+      const untilWaiting = () =>
+        waitUntil('the event of the branch', async () => {
+          const { items } = await repo.client.call('GET /v1/repositories/:id/events', { params: { id } });
+          return items.find(({ state }) => state === 'needsApproval') ?? null;
+        });
+      const first = await untilWaiting();
       expect((await repo.client.pipelines.list({ commit })).items).toHaveLength(1);
+
+      await gitea.ask(`PATCH /repos/${repo.name}/pulls/1`, { state: 'closed' });
+      await waitUntil(
+        'the end of the wait',
+        async () => (await gitea.statusesOf(repo.name, commit))['quorate'] === 'error' || null,
+        { timeoutMs: 120_000 },
+      );
+      expect((await repo.quorate(['repo', 'retry', first.id, '--json'])).code).not.toBe(0);
+
+      await gitea.ask(`PATCH /repos/${repo.name}/pulls/1`, { state: 'open' });
+      const waiting = await untilWaiting();
       expect((await repo.quorate(['repo', 'approve', waiting.id, '--json'])).code).toBe(0);
       expect(await repo.verdictOf(commit)).toBe('failure');
     });

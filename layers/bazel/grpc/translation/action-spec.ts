@@ -81,11 +81,12 @@ function specWithProperties(request: ActionRequest, options: ActionOptions, prop
   const workdir = joinInInputRoot('', command.workingDirectory);
   const timeoutMs = timeoutOf(action);
   const ofPlatform = specOfPlatform(properties);
+  const hasEstimatedMemory = options.usesEstimates === true && ofPlatform.resources?.memory !== undefined;
   return checkSpec({
     command: args,
     name: nameOf(request),
     ...(instance === '' ? {} : { project: instance }),
-    labels: { ...labelsOf(request), ...(options.usesEstimates === true && { [DECLARED_SIZE_LABEL]: 'true' }) },
+    labels: { ...labelsOf(request), ...(hasEstimatedMemory && { [DECLARED_SIZE_LABEL]: 'true' }) },
     // The job gets only the action's variables, because others might influence outputs that are cached and shared.
     baseEnv: 'none',
     env: Object.fromEntries(command.environmentVariables.map(({ name, value }) => [name, value])),
@@ -101,7 +102,7 @@ function specWithProperties(request: ActionRequest, options: ActionOptions, prop
     retention: '1d',
     ...ofPlatform,
     // An older worker would not report the kill of a subprocess.
-    ...(options.usesEstimates === true && {
+    ...(hasEstimatedMemory && {
       constraints: [...(ofPlatform.constraints ?? []), requireOfWorkers('memoryRetries')],
     }),
   });
