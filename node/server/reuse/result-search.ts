@@ -113,13 +113,10 @@ export class ResultSearch {
   #couldRunOn({ spec, plan }: Job, system: string | undefined): boolean {
     if (system === undefined) return false;
     const { state } = this.#dependencies.replica;
-    const isPresent = (runner: RunnerRecord): boolean => runner.state !== 'lost';
     // A drained machine gets no job, so its system says nothing about the result.
-    const isOffered = (runner: RunnerRecord): boolean => runner.state === 'ready' || !dependsOnMachine(spec);
-    const hasSystem = (one: RunnerRecord): boolean =>
-      isPresent(one) && isOffered(one) && systemAt(one, spec) === system;
-    if (someRunnerCouldRun(state, plan, hasSystem)) return true;
-    if (dependsOnMachine(spec) || someRunnerCouldRun(state, plan, isPresent)) return false;
+    const isReady = (runner: RunnerRecord): boolean => runner.state === 'ready';
+    if (someRunnerCouldRun(state, plan, (one) => isReady(one) && systemAt(one, spec) === system)) return true;
+    if (dependsOnMachine(spec) || someRunnerCouldRun(state, plan, isReady)) return false;
     const [os = '', arch = ''] = system.split('/');
     const pools = poolsFor(state.pools.values(), plan).map(({ settings }) => settings.machine.labels);
     return pools.length === 0 || pools.some((labels) => systemAt({ labels: { os, arch, ...labels } }, spec) === system);

@@ -130,6 +130,12 @@ export function submitAs(changes: ChangeSet, command: SubmitCommand, by: Caller,
   return { ok: true, job: id };
 }
 
+const HELPER_WITHOUT_SYSTEM = refuse(
+  'invalidRequest',
+  'reuse.system: a helper runs the programs of its machine, so give a name for what it uses there',
+  'reuse.system',
+);
+
 /** Returns the record of a new job, which is queued unless it has to wait for other jobs or for a time. */
 function createJob(
   { state, now }: ChangeSet,
@@ -138,6 +144,9 @@ function createJob(
   { id, sequence, spec, plan }: Pick<Job, 'id' | 'sequence' | 'spec' | 'plan'>,
   origin: Origin,
 ): Job | Refusal {
+  // The helper of a pipeline's job only moves files.
+  const hasOwnHelper = spec.helper !== undefined && command.keyScope !== 'group';
+  if (hasOwnHelper && spec.reuse !== undefined && spec.reuse.system === undefined) return HELPER_WITHOUT_SYSTEM;
   const related = findRelatedJobs(state, plan, command.outcomes, by);
   if (isRefusal(related)) return related;
   const depth = depthInPipeline(state, command, related.depth);

@@ -233,15 +233,16 @@ describe('reuse', needs('sandboxes'), () => {
     expect((await pipeline(path)).ran).toEqual(['job']);
   });
 
-  it('gives all files to a job that lists none, and `.git` to one that keeps untracked files', async () => {
+  it('gives all files to a job that lists none, and `.git` to one that keeps untracked files or has a hook', async () => {
     const { pipeline } = await team();
     const config = JSON.stringify({
       all: { variables: { QUORATE_INPUTS: '!env:BUILD' }, script: 'test -e a && test ! -e .git' },
       kept: { variables: { QUORATE_INPUTS: 'a' }, script: 'test -e .git', cache: { untracked: true } },
+      hooked: { variables: { QUORATE_INPUTS: 'a' }, script: 'test -e .git', hooks: { pre_get_sources_script: 'true' } },
     });
     const { path, commit } = await projectFolder({ '.gitlab-ci.yml': config, a: '1' });
     commit();
-    expect((await pipeline(path)).ran).toEqual(['all', 'kept']);
+    expect((await pipeline(path)).ran).toEqual(['all', 'kept', 'hooked']);
   });
 
   it('gives all files to a job with a mistyped pattern, and says so', async () => {

@@ -113,6 +113,8 @@ function whyMustRun({ job, artifactsFrom, producers, environmentAbove }: DueJob,
   if (hidden !== undefined) return `${hidden} is private or a file, or uses such a variable`;
   if (job.artifacts?.untracked === true || job.caches.some(({ untracked }) => untracked))
     return 'it keeps untracked files, which needs .git';
+  if (job.preGetSourcesScript.length > 0 && systemsIn(variables) === '')
+    return `its hook can use the programs of its machine; name those in ${SYSTEM}`;
   if (artifactsFrom.some((id) => producers?.get(id)?.listsModes === false))
     return 'it gets artifacts from before the upgrade of the cluster';
   // The artifacts of a job take two entries of `inputs.outputsOf`.

@@ -121,6 +121,15 @@ describe('a job that asks for reuse', () => {
     expect(replica.local(plain)).toMatchObject([{ ok: false, field: 'reuse.system' }]);
   });
 
+  it('is refused with a helper, unless it names its system', () => {
+    const { replica } = waiting();
+    const spec = { image: 'example/app', helper: { before: ['true'] } };
+    expect(replica.local(submit(2, { spec: { ...spec, reuse: {} } }))).toMatchObject([
+      { ok: false, field: 'reuse.system' },
+    ]);
+    expect(replica.local(submit(2, { spec: { ...spec, reuse: { system: 'test' } } }))).toMatchObject([{ ok: true }]);
+  });
+
   it('is refused below level 6', () => {
     const replica = TestReplica.withRunner();
     replica.system({ kind: 'raiseLevel', level: 5 });
