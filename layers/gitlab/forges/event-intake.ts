@@ -16,7 +16,7 @@ import {
 } from '../rules/forges/repository.ts';
 import { commitKey, type EventWithRef, isOfForge, type RepositoryEvent } from '../rules/forges/repository-event.ts';
 import type { VariableValues } from '../rules/job/variables.ts';
-import type { Pipeline } from '../rules/pipelines/pipeline.ts';
+import { hasFailedJob, type Pipeline } from '../rules/pipelines/pipeline.ts';
 import type { EventStep } from '../state/event-commands.ts';
 import { findUntestedRefs, isSourceOfRequest, lacksEvent } from '../state/repository-events.ts';
 import { GitlabTables } from '../state/tables.ts';
@@ -121,6 +121,7 @@ export class EventIntake {
       previousStatus: previous?.stage.kind === 'started' ? pipelines.get(previous.stage.pipeline)?.status : undefined,
       beforePrevious: previous && this.#pipelineBefore(previous),
       isSourceOfRequest: isSourceOfRequest(replica.state, event),
+      hasFailed: seen !== null && this.#hasFailedJob(seen.position.commit),
       isRepeated: ofCommit.some(({ id, ref }) => id !== event.id && ref === event.ref),
     });
     if (judgement.kind === 'end') {
@@ -133,6 +134,13 @@ export class EventIntake {
     await this.#advance(event, head?.event ?? null, this.#stepFor(repository, event, seen, judgement.before, head));
     const untested = findUntestedRefs(replica.state, this.#id);
     if (untested.some(({ commit }) => commit === seen.position.commit)) this.#pollAt = -Infinity;
+  }
+
+  #hasFailedJob(commit: string): boolean {
+    const { repositoryEvents, pipelines } = this.#tables;
+    const events = repositoryEvents.by.commit.of(commitKey({ repository: this.#id, commit })).from();
+    const ofCommit = events.map(({ stage }) => (stage.kind === 'started' ? pipelines.get(stage.pipeline) : undefined));
+    return ofCommit.some((pipeline) => pipeline !== undefined && hasFailedJob(pipeline));
   }
 
   /** Returns the last pipeline that the forge has started for the same ref before this event. */

@@ -79,7 +79,7 @@ export function overallStatus(all: readonly EventFacts[], now: Timestamp): Wante
   const verdicts = latest.flatMap((facts) => [
     {
       ...verdictOf(facts, now),
-      ...((isExcused(facts, latest) || isPassedTagOfRequest(facts, latest)) && { weight: WEIGHTS.excused }),
+      ...((isExcused(facts, latest) || hidesUntestedRequest(facts, latest, now)) && { weight: WEIGHTS.excused }),
     },
     ...(facts.awaitsPullRequest ? [waitingForPullRequest(facts)] : []),
   ]);
@@ -194,10 +194,12 @@ function isExcused(facts: EventFacts, all: readonly EventFacts[]): boolean {
   return others.some((other) => other.isCurrent || isOfPush(other.event) === isOfPush(event));
 }
 
-/** A tag that has only published must not make an open pull request look tested. */
-function isPassedTagOfRequest({ event, pipeline }: EventFacts, all: readonly EventFacts[]): boolean {
-  return (
-    isOfTag(event) && pipeline?.status === 'success' && all.some((other) => other.isCurrent && !isOfPush(other.event))
+/** Whether a success must not count, because it would make an open pull request without jobs look tested. */
+function hidesUntestedRequest(facts: EventFacts, all: readonly EventFacts[], now: Timestamp): boolean {
+  const isOfBranch = isOfPush(facts.event) && !isOfTag(facts.event);
+  if (isOfBranch || verdictOf(facts, now).state !== 'success') return false;
+  return all.some(
+    (other) => other.isCurrent && !isOfPush(other.event) && verdictOf(other, now).weight === WEIGHTS.withoutJobs,
   );
 }
 

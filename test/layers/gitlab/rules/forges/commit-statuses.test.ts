@@ -65,6 +65,11 @@ describe('the status of a commit', () => {
     ],
     ['a superseded push beside a tag', [past(ran(BRANCH, 'canceled')), ran('refs/tags/v1', 'success')], 'error'],
     ['a pull request without jobs beside a tag', [withoutJobs(REQUEST), ran('refs/tags/v1', 'success')], 'error'],
+    [
+      'a pull request without jobs beside a closed one',
+      [gone(ran('refs/pull/2/head', 'success')), withoutJobs(REQUEST)],
+      'error',
+    ],
     ['a tested pull request beside a failed tag', [ran(REQUEST, 'success'), ran('refs/tags/v1', 'failed')], 'failure'],
     ['a tag of a push without jobs', [withoutJobs(BRANCH), ran('refs/tags/v1', 'success')], 'success'],
     [

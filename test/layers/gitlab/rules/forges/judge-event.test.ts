@@ -63,3 +63,9 @@ it('starts an old commit of a branch only for its pull request', () => {
   expect(judge(2, { head })).toMatchObject({ stage: { kind: 'ignored' } });
   expect(judge(2, { head, isSourceOfRequest: true })).toMatchObject({ kind: 'accept' });
 });
+
+it('counts all files as changed for a commit that has already failed', () => {
+  const facts = { previous: {} as RepositoryEvent, previousStatus: 'success' } as const;
+  expect(judge(1, facts)).toMatchObject({ before: commitId(2) });
+  expect(judge(1, { ...facts, hasFailed: true })).toMatchObject({ kind: 'accept', before: null });
+});
