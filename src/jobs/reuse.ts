@@ -17,7 +17,7 @@ import { parseDuration } from '../base/units.ts';
  *
  * The store of results maps a key to the job that last ran with it. That job's record alone decides whether there is a
  * result to reuse, so a hit always has a source that has succeeded with the same key. The state says which
- * results a failure or a later run has replaced (`state/jobs/replaced-results.ts`).
+ * results a failure or a later run has replaced (`state/tables/replaced-results.ts`).
  */
 
 export const reuseSchema = z

@@ -40,4 +40,5 @@ export {
   oldestQueued,
 } from './tables/queries.ts';
 export type { CacheDiscardRecord, RunnerRecord, TokenRecord } from './tables/records.ts';
+export { isReplaced } from './tables/replaced-results.ts';
 export { type Allocation, ClusterState, isLive, projectSettingsOf, queueSettingsOf } from './tables/state.ts';

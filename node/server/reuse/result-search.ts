@@ -14,8 +14,13 @@ import {
 } from '../../../src/jobs/reusable-job.ts';
 import type { Miss, ResultKey } from '../../../src/jobs/reuse.ts';
 import { poolsFor } from '../../../src/matching/pool-fit.ts';
-import { type ClusterState, isLive, type RunnerRecord, someRunnerCouldRun } from '../../../src/state/index.ts';
-import { isReplaced } from '../../../src/state/jobs/replaced-results.ts';
+import {
+  type ClusterState,
+  isLive,
+  isReplaced,
+  type RunnerRecord,
+  someRunnerCouldRun,
+} from '../../../src/state/index.ts';
 import type { LogLocationRecord } from '../../../src/state/member.ts';
 import type { ReuseContent } from '../../blobs/index.ts';
 import type { LastRuns } from './last-runs.ts';

@@ -23,7 +23,7 @@ import { releaseJob, succeedAsReused } from '../../jobs/lifecycle.ts';
 import { resultKeyOf } from '../../jobs/reusable-job.ts';
 import { KEY_PART_KINDS, type KeyFacts, type Miss, MISS_CAUSES, type ResultKey } from '../../jobs/reuse.ts';
 import { isEndedAttempt } from '../admission/field-checks.ts';
-import { replaceResults } from '../jobs/replaced-results.ts';
+import { replaceResults } from '../tables/replaced-results.ts';
 import { isKeyCurrent, tainted } from '../jobs/result-keys.ts';
 import { DONE } from '../tables/change-set.ts';
 import { logKey } from '../tables/records.ts';

@@ -36,7 +36,6 @@ import { takesJobs } from '../../matching/feasibility.ts';
 import { isInProject } from '../../projects/project-settings.ts';
 import type { ProjectStoredBytes } from '../../projects/stored-bytes.ts';
 import type { Schedule } from '../../schedules/schedule.ts';
-import { hasFailedAttempt, replaceResults } from '../jobs/replaced-results.ts';
 import { AuditTrail } from './audit-trail.ts';
 import { clusterHas } from './cluster-level.ts';
 import { allocate, deallocate, enterJob, leaveJob, setScheduleDue } from './derived.ts';
@@ -49,6 +48,7 @@ import {
   type RunnerRecord,
 } from './records.ts';
 import type { Passage } from './relations.ts';
+import { hasFailedAttempt, replaceResults } from './replaced-results.ts';
 import { type ClusterState, isLive, type TablesOfLayer } from './state.ts';
 import { TableChanges } from './table-changes.ts';
 import type { StateRecord } from './tables.ts';

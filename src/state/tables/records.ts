@@ -268,7 +268,7 @@ export interface CacheDiscardRecord {
   readonly index: number;
 }
 
-/** A slot of the table that says which results of jobs are replaced (`jobs/replaced-results.ts`). */
+/** A slot of the table that says which results of jobs are replaced (`replaced-results.ts`). */
 export interface ReplacedResultsRecord {
   /** The project, the section and the key that have last used the slot. */
   readonly subject: string;

@@ -3,7 +3,7 @@ import { toJobView } from '../../../../src/api/views/job-view.ts';
 import type { FinalJob } from '../../../../src/jobs/job.ts';
 import { whyNotReusable } from '../../../../src/jobs/reusable-job.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
-import { isReplaced } from '../../../../src/state/jobs/replaced-results.ts';
+import { isReplaced } from '../../../../src/state/tables/replaced-results.ts';
 import { secretsVersionOf } from '../../../../src/state/jobs/result-keys.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { LATEST_LEVEL } from '../../../../src/state/tables/cluster-level.ts';
@@ -94,7 +94,7 @@ describe('a job that asks for reuse', () => {
     ['has failed', 'new', [assign(1, 1), ended(1, 1, FAILED)], true],
   ] as const)('replaces earlier results in the state if it %s', (_, cause, steps, expected) => {
     const { replica, miss, key } = waiting();
-    replica.system({ ...miss, miss: { cause } } as Command, ...steps);
+    replica.system({ ...miss, miss: { cause } }, ...steps);
     replica.reload();
     const isGone = (some: object) => isReplaced(replica.state, replica.job(1), { ...key, ...some });
     expect(isGone({ readAt: key.readAt - 1 })).toBe(expected);
@@ -108,10 +108,7 @@ describe('a job that asks for reuse', () => {
     replica.local({ kind: 'retry', job: jobId(1), record: replica.job(1) as FinalJob });
     expect(replica.job(1)).toMatchObject({ state: 'waiting', why: 'reuse' });
     const { index } = replica.job(1);
-    expect(replica.system({ ...hit, index } as Command, { ...miss, index } as Command)).toMatchObject([
-      { ok: false },
-      { ok: true },
-    ]);
+    expect(replica.system({ ...hit, index }, { ...miss, index })).toMatchObject([{ ok: false }, { ok: true }]);
   });
 
   it('gets a sandbox, and is refused as a plain process without a system', () => {

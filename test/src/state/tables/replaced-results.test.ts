@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { Job } from '../../../../src/jobs/job.ts';
 import type { ResultKey } from '../../../../src/jobs/reuse.ts';
-import { isReplaced, replaceResults } from '../../../../src/state/jobs/replaced-results.ts';
+import { isReplaced, replaceResults } from '../../../../src/state/tables/replaced-results.ts';
 
 function table() {
   const state = { replacedResults: new Map<string, unknown>() };

@@ -1,12 +1,13 @@
 import type { CacheSection } from '../../access/cache-section.ts';
 import { hash32 } from '../../base/hash.ts';
 import { LIMITS } from '../../base/limits.ts';
+import type { Moment } from '../../base/time.ts';
 import { isOfProtectedRef } from '../../jobs/caches.ts';
 import type { Job } from '../../jobs/job.ts';
 import { readersOf, resultKeyOf, sectionOf } from '../../jobs/reusable-job.ts';
 import type { ResultKey } from '../../jobs/reuse.ts';
-import type { ChangeSet } from '../tables/change-set.ts';
-import type { ClusterState } from '../tables/state.ts';
+import type { ClusterState } from './state.ts';
+import type { TableChanges } from './table-changes.ts';
 
 // The store of results is not replicated through the log, so it can return an entry that was replaced. The state
 // therefore records, for each key that has failed or has run again, how new a result must be to count.
@@ -15,7 +16,7 @@ import type { ClusterState } from '../tables/state.ts';
 // of earlier ones to all other keys. So a collision can cause a miss, but never a hit.
 
 /** Ends the reuse of the results that have the key of this job, and whose own keys were read before this log index. */
-export function replaceResults(changes: ChangeSet, job: Job, before: number): void {
+export function replaceResults(changes: TableChanges & { readonly now: Moment }, job: Job, before: number): void {
   const key = resultKeyOf(job);
   if (key === undefined) return;
   const { replacedResults } = changes.state;
