@@ -37,6 +37,7 @@ import {
   repeatedLine,
   repeatedRequest,
 } from '../jobs/idempotency.ts';
+import { hasImageOutsideKey, taintAncestors } from '../jobs/result-keys.ts';
 import { devicesFor } from '../placement/held-devices.ts';
 import { checkPlacement, nothingWaitsAhead } from '../placement/placement.ts';
 import type { ChangeSet, CommandResult } from '../tables/change-set.ts';
@@ -127,6 +128,7 @@ export function submitAs(changes: ChangeSet, command: SubmitCommand, by: Caller,
 
   state.cluster = { ...withoutPastRestarts(cluster, changes.now.at), submissions: job.sequence };
   changes.putJob(null, placeAtOnce(changes, changes.admit(null, job), command.placement));
+  if (job.belowReusableJob && hasImageOutsideKey(state, job)) taintAncestors(changes, job);
   return { ok: true, job: id };
 }
 

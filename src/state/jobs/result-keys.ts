@@ -1,5 +1,6 @@
 import { secretKey } from '../../access/secret.ts';
 import { hash32 } from '../../base/hash.ts';
+import { imagesOf } from '../../jobs/isolation.ts';
 import type { Job } from '../../jobs/job.ts';
 import { resultKeyOf, systemAt } from '../../jobs/reusable-job.ts';
 import type { ResultKey } from '../../jobs/reuse.ts';
@@ -39,6 +40,13 @@ export function tainted<Marked extends Job>(job: Marked): Marked {
 export function taintedIfOutdated<Marked extends Job>(state: ClusterState, job: Marked): Marked {
   const key = resultKeyOf(job);
   return key === undefined || (isKeyCurrent(state, job, key) && !hasSystemChanged(state, job)) ? job : tainted(job);
+}
+
+/** Whether a child has an image whose tag can move without a change of its parent's key. */
+export function hasImageOutsideKey({ jobs }: ClusterState, { spec, plan }: Job): boolean {
+  const parent = plan.parent === null ? undefined : jobs.get(plan.parent);
+  const ofParent = parent === undefined ? [] : imagesOf(parent.spec);
+  return imagesOf(spec).some((name) => !name.includes('@') && !ofParent.includes(name));
 }
 
 /** Taints the unfinished ancestors of a job, because they may have used a result of it that cannot be trusted. */
