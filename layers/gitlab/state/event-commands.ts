@@ -1,3 +1,4 @@
+import type { Principal } from '../../../src/access/auth.ts';
 import { describeRef } from '../../../src/api/wording/describe-repository-event.ts';
 import {
   type Checked,
@@ -121,11 +122,22 @@ export const runRepository = defineLogCommand({
   },
 });
 
-/** Returns whether a caller, or for a job its submitter, may change the variables of a project. */
+/**
+ * Returns whether a caller may change the variables of a project. A job may if its author and its submitter both may.
+ * They differ after a retry, and after a schedule was triggered.
+ */
 function isMaintainer({ state, now }: ChangeSet, caller: Caller, project: string): boolean {
   if (caller.kind !== 'job') return mayIn(caller, 'secrets:write', project);
-  const submitter = caller.access?.state === 'granted' ? identify(state, caller.access.submitter, now.at) : null;
-  return submitter !== null && !isRefusal(submitter) && mayIn(submitter, 'secrets:write', project);
+  if (caller.access?.state !== 'granted') return false;
+  const { submitter } = caller.access;
+  const { schedule, plan, submittedBy } = caller.job;
+  const ofSchedule = schedule && state.schedules.find({ name: schedule.name, project: plan.project })?.owner;
+  const author = ofSchedule ?? (submittedBy === submitter.id ? submitter : null);
+  const may = (principal: Principal): boolean => {
+    const found = identify(state, principal, now.at);
+    return !isRefusal(found) && mayIn(found, 'secrets:write', project);
+  };
+  return author !== null && may(author) && may(submitter);
 }
 
 function addEvent(changes: ChangeSet, id: string, event: NewEvent): CommandResult {

@@ -15,6 +15,7 @@ import { GitlabTables } from './tables.ts';
 export function detach(changes: ChangeSet, mode: 'continue' | 'stop'): RestoreReport {
   const { repositories, notifyTargets } = changes.state.of(GitlabTables);
   for (const [id, repository] of repositories) changes.put(repositories, id, { ...repository, isRestored: true });
+  cancelEventPipelines(changes);
   if (mode === 'continue') return { fields: { gitlabConnections: [] }, lines: [] };
   const names = disconnectGitlab(changes);
   const lines = names.map((name) => `quorate gitlab connect --name ${name} --url URL --token TOKEN …`);
@@ -35,6 +36,15 @@ export async function dropLost(changes: ChangeSet, lost: LostContent): Promise<R
   for (const id of pipelines.keys()) endPipeline(changes, id);
   const line = `the plans of ${formatCount(pipelines.size, 'pipeline')}: cancelled unless finished`;
   return { fields: { pipelines: pipelines.size }, lines: pipelines.size === 0 ? [] : [line] };
+}
+
+/** The running pipelines of connected repositories could deploy a commit that later pipelines have long replaced. */
+function cancelEventPipelines(changes: ChangeSet): void {
+  const { pipelines } = changes.state.of(GitlabTables);
+  for (const { id, event } of pipelines.by.status.of('running').from().toArray()) {
+    const group = event === undefined ? undefined : changes.state.groups.get(id);
+    if (group !== undefined) changes.cancelGroup(group, 'the restore of a backup, because its commit may be outdated');
+  }
 }
 
 function disconnectGitlab(changes: ChangeSet): readonly string[] {

@@ -123,6 +123,34 @@ describe(
       expect(new Set(ended.map(({ state }) => state))).toEqual(new Set(['ignored']));
     });
 
+    it('fails for a release in a generated child', async () => {
+      const child = JSON.stringify({ publish: { script: 'true', release: { tag_name: 'v1', description: 'First' } } });
+      const generate = { stage: 'build', script: `echo '${child}' >child.yml`, artifacts: { paths: ['child.yml'] } };
+      const start = { trigger: { include: [{ artifact: 'child.yml', job: 'generate' }], strategy: 'depend' } };
+      const repo = await connectNew(cluster(), gitea, 'generated', { generate, start });
+      expect(await repo.verdictOf(repo.push('work', {}))).toBe('failure');
+    });
+
+    it("gets no variables from a submitter's schedule or job that a maintainer starts", async () => {
+      const repo = await connectNew(cluster(), gitea, 'authors', { check: CHECK });
+      const command = ['quorate', 'repo', 'run', repo.name, 'main', '--variable', 'MODE=full'];
+      const flags = ['--cpu', '0', '--access', 'project', '--command-line', '--', ...command];
+      const submitter = await repo.withRole('submitter');
+      const idOf = async (result: Promise<{ stdout: string }>) => (await result).stdout.trim();
+      const stateOf = async (id: string) => (await repo.client.jobs.wait(id)).state;
+
+      await repo.quorate(['schedule', 'create', 'own', '--cron', '0 2 1 1 *', ...flags]);
+      expect(await stateOf(await idOf(repo.quorate(['schedule', 'trigger', 'own'])))).toBe('succeeded');
+      expect(await stateOf(await idOf(repo.quorate(['submit', ...flags])))).toBe('succeeded');
+
+      await submitter.quorate(['schedule', 'create', 'foreign', '--cron', '0 2 1 1 *', ...flags]);
+      expect(await stateOf(await idOf(repo.quorate(['schedule', 'trigger', 'foreign'])))).toBe('failed');
+      const job = await idOf(submitter.quorate(['submit', ...flags]));
+      expect(await stateOf(job)).toBe('failed');
+      expect((await repo.quorate(['job', 'retry', job])).code).toBe(0);
+      expect(await stateOf(job)).toBe('failed');
+    });
+
     it('has only one connection, however its forge is named', async () => {
       const repo = await connectNew(cluster(), gitea, 'twice', { check: CHECK });
       const otherName = gitea.url.replace('127.0.0.1', 'localhost');

@@ -11,6 +11,8 @@ import { Variables, type CiVariable } from '../../rules/job/variables.ts';
 import { StoredFolder } from '../../../../node/client/stored-folder.ts';
 import type { RepositoryFiles } from '../config/config.ts';
 import { InvalidConfig } from '../config/problem.ts';
+import { formatProblem } from '../config/problem.ts';
+import { isReleaseWarning } from '../plan/support.ts';
 import { lookupIn, rootFor } from '../plan/job-checkout.ts';
 import type { PlannedJob, ScriptJob, TriggerJob } from '../plan/plan.ts';
 import { withRegistry } from '../variables/registry-variables.ts';
@@ -196,7 +198,7 @@ export class JobStarter {
 
   async #startChild(start: Due<TriggerJob>, jobs: ReadonlyMap<string, PipelineJobState>): Promise<void> {
     const { client, record, group } = this.#run;
-    const { plan, variables } = await planChild(start, {
+    const { plan, variables, warnings } = await planChild(start, {
       repository: await uploadedRepository(this.#run),
       others: this.#local.others,
       known: this.#local.variables,
@@ -207,6 +209,9 @@ export class JobStarter {
         return readGeneratedConfig(client, view, path).catch(throwIfArtifactsGone(view));
       },
     });
+    // The children that are known at the start were checked then, but a generated one was not.
+    const release = record.event === undefined ? undefined : warnings.map(formatProblem).find(isReleaseWarning);
+    if (release !== undefined) throw new Rejection('invalidRequest', release);
     // The child inherits `skipsEarly`, because its run may have begun below cluster level 5, which lacks that rule.
     const child = { plan: { ...plan, skipsEarly: record.plan.skipsEarly }, variables };
     await this.#run.submit(start, triggerSpec(start, await storeRecord(client, group.project, child)));

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { detach } from '../../../../layers/gitlab/state/restore.ts';
 import { GitlabTables } from '../../../../layers/gitlab/state/tables.ts';
 import { jobPrincipal, type Principal } from '../../../../src/access/auth.ts';
 import { ROLES } from '../../../../src/access/grants.ts';
@@ -10,6 +11,7 @@ import { secretOfVariable } from '../../../../layers/gitlab/rules/pipelines/pipe
 import { usesOf } from '../../../../src/state/access/tokens.ts';
 import type { ResumePipelineCommand } from '../../../../layers/gitlab/state/pipeline-commands.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
+import { ChangeSet } from '../../../../src/state/tables/change-set.ts';
 import { lower } from '../../../tooling/shared-limits/contest.ts';
 import {
   assign,
@@ -465,4 +467,14 @@ describe('the settings of a project', () => {
     );
     expect(change(replica, { set: [hidden('Y', { scope: 'one' })] })).toEqual(over('pipelinePrivateVariables'));
   });
+});
+
+it('a restore cancels the running pipelines of connected repositories, and no others', () => {
+  const replica = withPipeline();
+  replica.propose(ANN, [create(2)]);
+  const { pipelines } = replica.state.of(GitlabTables);
+  pipelines.set(groupId(2), { ...pipelines.get(groupId(2))!, event: 'push' });
+  detach(new ChangeSet(replica.state, { at: 0, index: replica.index }), 'continue');
+  expect(pipelines.get(groupId(1))?.status).toBe('running');
+  expect(pipelines.get(groupId(2))?.status).toBe('canceled');
 });
