@@ -41,10 +41,9 @@ it('runs the pushes and pull requests of GitHub, each once', needs('githubDescri
   await waitUntil('the statuses', () => (expect(github.statusesOf(commit)).toEqual(expected), true), {
     timeoutMs: 100_000,
   });
-  expect((await client.pipelines.list({ commit })).items.map(({ source }) => source)).toEqual([
-    'merge_request_event',
-    'push',
-  ]);
+  // The two events are prepared at the same time, so their pipelines have no order.
+  const { items } = await client.pipelines.list({ commit });
+  expect(items.map(({ source }) => String(source)).toSorted()).toEqual(['merge_request_event', 'push']);
   expect(github.violations).toEqual([]);
 });
 
