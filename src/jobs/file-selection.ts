@@ -1,11 +1,16 @@
 import { namesOfPath } from './caches.ts';
 import { expandBraces, namePattern } from './path-pattern.ts';
 
+/** A link counts as a file, even if it leads to a folder. */
+type EntryKind = 'file' | 'folder';
+
 /** What is left of one alternative of a pattern after some names of a path have matched. */
 interface Rest {
   /** The position of the pattern in its list. */
   readonly rank: number;
   readonly selects: boolean;
+  /** Set at the end of a pattern that matches only folders. */
+  readonly needsFolder?: boolean;
   /** The test for the next name and what follows it, or null if the whole pattern has matched. */
   readonly step: { readonly matches: 'anyNames' | ((name: string) => boolean); readonly next: Rest } | null;
 }
@@ -43,20 +48,25 @@ export class FileSelection {
   }
 
   /** Returns the selection at an entry of this folder. */
-  enter(name: string): FileSelection {
+  enter(name: string, kind: EntryKind): FileSelection {
     if (this.isSettled) return this;
     const rests: Rest[] = [];
     for (const rest of this.#open) {
       if (rest.step?.matches === 'anyNames') rests.push(rest);
       else if (rest.step?.matches(name) === true) rests.push(rest.step.next);
     }
-    return new FileSelection(this.#deciding, rests);
+    return new FileSelection(
+      this.#deciding,
+      rests.filter(({ needsFolder }) => kind === 'folder' || !needsFolder),
+    );
   }
 
   /** Returns the selection at a path below this folder. */
-  at(path: string): FileSelection {
+  at(path: string, kind: EntryKind): FileSelection {
     if (this.isSettled) return this;
-    return path.split('/').reduce<FileSelection>((folder, name) => folder.enter(name), this);
+    const names = path.split('/');
+    const last = names.pop() ?? '';
+    return names.reduce<FileSelection>((folder, name) => folder.enter(name, 'folder'), this).enter(last, kind);
   }
 }
 
@@ -67,11 +77,14 @@ export function isExclusion(pattern: string): boolean {
 function parsePattern(pattern: string, rank: number): readonly Rest[] {
   const selects = !isExclusion(pattern);
   return (expandBraces(selects ? pattern : pattern.slice(1)) ?? []).map((path) => {
+    const needsFolder = /\/(?:\*\*)?$/.test(path);
     // A repeated `**` adds nothing, and neither does one at the end, because a folder includes its contents.
-    const names = namesOfPath(path).filter((name, at, all) => name !== '**' || (all[at + 1] ?? '**') !== '**');
+    const names = namesOfPath(path.replace(/(?<=(?:^|\/)\*\*\/)$/, '*')).filter(
+      (name, at, all) => name !== '**' || (all[at + 1] ?? '**') !== '**',
+    );
     return names.reduceRight<Rest>(
       (next, name) => ({ rank, selects, step: { matches: name === '**' ? 'anyNames' : namePattern(name), next } }),
-      { rank, selects, step: null },
+      { rank, selects, needsFolder, step: null },
     );
   });
 }

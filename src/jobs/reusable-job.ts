@@ -1,7 +1,7 @@
 import type { CacheSection } from '../access/cache-section.ts';
 import { LIMITS } from '../base/limits.ts';
 import { parseDuration } from '../base/units.ts';
-import type { Job } from './job.ts';
+import { isFinal, type Job } from './job.ts';
 import { ranOutOfMemory } from './more-memory.ts';
 import { type ResultKey, SYSTEM_LABEL } from './reuse.ts';
 import type { JobSpec } from './spec.ts';
@@ -39,10 +39,12 @@ export function isWithinReusableJob({ spec, belowReusableJob }: Job): boolean {
 
 /**
  * Returns why the result of a job that has a key cannot be reused, or null if it can be once the job has succeeded. A
- * success after a failure does not count, because the job's result depends on more than its key.
+ * success after a failure does not count, because the job's result depends on more than its key. Neither does one after
+ * a user's retry, because the job may have used the children that it started under an earlier key.
  */
 export function whyNotReusable(job: Job): 'tainted' | 'unsuccessful' | null {
-  const { past, reuse } = job;
+  const { past, reuse, revivals = 0 } = job;
+  if (revivals > 0 && past.length > (isFinal(job) ? 1 : 0)) return 'unsuccessful';
   if (past.some(({ outcome }) => outcome === 'failed' || outcome === 'timedOut')) return 'unsuccessful';
   if (endedWithoutVerdict(job) || past.some(ranOutOfMemory)) return 'unsuccessful';
   return reuse?.kind === 'miss' && reuse.isTainted === true ? 'tainted' : null;

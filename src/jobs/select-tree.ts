@@ -33,7 +33,7 @@ export async function selectTree(
     const { files, symlinks, directories } = count(await folders.get(folder), depth);
     const kept: DirectoryNode[] = [];
     for (const { name, digest } of directories) {
-      const inner = selection.enter(name);
+      const inner = selection.enter(name, 'folder');
       if (inner.isSettled) {
         if (inner.isSelected) kept.push({ name, digest });
       } else {
@@ -44,7 +44,7 @@ export async function selectTree(
         kept.push(child);
       }
     }
-    const isSelected = ({ name }: { readonly name: string }): boolean => selection.enter(name).isSelected;
+    const isSelected = ({ name }: { readonly name: string }): boolean => selection.enter(name, 'file').isSelected;
     return { files: files.filter(isSelected), symlinks: symlinks.filter(isSelected), directories: kept };
   }
 
@@ -74,13 +74,15 @@ async function findUnmatched(
   const unmatched = new Set(patterns.filter((pattern) => !isExclusion(pattern)));
   const count = entryCounter();
   async function search(folder: Directory, open: ReadonlyMap<string, FileSelection>, depth: number): Promise<void> {
-    const entries = entriesOf(count(folder, depth));
+    const { files, symlinks } = count(folder, depth);
     for (const [pattern, selection] of open)
-      if (entries.some(({ name }) => selection.enter(name).isSelected)) unmatched.delete(pattern);
+      if ([...files, ...symlinks].some(({ name }) => selection.enter(name, 'file').isSelected))
+        unmatched.delete(pattern);
     for (const { name, digest } of folder.directories) {
       const inner = new Map<string, FileSelection>();
       for (const [pattern, selection] of open) {
-        const entered = selection.enter(name);
+        const entered = selection.enter(name, 'folder');
+        if (entered.isSelected) unmatched.delete(pattern);
         if (unmatched.has(pattern) && !entered.isSettled) inner.set(pattern, entered);
       }
       if (inner.size > 0) await search(await read(digest), inner, depth + 1);

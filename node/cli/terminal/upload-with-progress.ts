@@ -64,11 +64,11 @@ async function expectFolder(path: string): Promise<void> {
 
 async function* selected(folder: string, options: ScanOptions, all: FileSelection): AsyncGenerator<ScannedEntry, void> {
   const skips = (path: string): boolean => {
-    const { isSettled, isSelected } = all.at(path);
-    return isSettled && !isSelected;
+    const { isSettled, isSelected } = all.at(path, 'folder');
+    return isSettled && !isSelected && !all.at(path, 'file').isSelected;
   };
   for await (const entry of scanFolder(folder, { ...options, skips }))
-    if (entry.kind === 'directory' || all.at(entry.path).isSelected) yield entry;
+    if (entry.kind === 'directory' || all.at(entry.path, 'file').isSelected) yield entry;
 }
 
 async function* counted(

@@ -3,7 +3,9 @@ import { Rejection } from '../../../src/base/errors.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import { type BlobName, formatName, parseName } from '../../../src/content/cas/digest.ts';
 import { clusterImage, isClusterOnly, mirroredImage } from '../../../src/content/images/image-name.ts';
+import { isOfProtectedRef } from '../../../src/jobs/caches.ts';
 import { isFinal, type Job } from '../../../src/jobs/job.ts';
+import { hasLocalChanges } from '../../../src/jobs/ref-trust.ts';
 import { keyText } from '../../../src/jobs/reuse-key.ts';
 import type { KeyFacts, ResultKey } from '../../../src/jobs/reuse.ts';
 import { type ClusterState, memoryRuleOf } from '../../../src/state/index.ts';
@@ -22,6 +24,9 @@ export interface JobKeysDependencies {
   readonly images: ImageNames;
   readonly mirror: Pick<MirroredImages, 'has' | 'manifest'>;
 }
+
+const LOST_PROTECTION =
+  'it descends from a job of a protected ref, but a job between them lacks `access: project`, so it is not protected';
 
 /** Computes the keys of jobs whose dependencies have ended. */
 export class JobKeys {
@@ -50,8 +55,19 @@ export class JobKeys {
       Promise.all((spec.inputs?.outputsOf ?? []).map(({ job: id, path }) => this.#outputsOf(id, path))),
       Promise.all(imagesWantedBy(job).map((image) => this.#withDigest(image, plan.project))),
     ]);
+    if (await this.#hasLostProtection(job)) throw new Rejection('notSupported', LOST_PROTECTION);
     const facts: KeyFacts = { outputs, images, secrets, memoryRule, version: spec.commandLine ? VERSION : null };
     return { hash: hash('sha256', keyText(spec, facts)), facts, ...moment };
+  }
+
+  /** Whether a job works for a protected ref, but would get the results of unprotected ones. */
+  async #hasLostProtection(job: Job): Promise<boolean> {
+    if (job.hasProtectedResults) return false;
+    let above: Job | null = job;
+    while (above !== null && above.inCi !== true && above.plan.parent !== null)
+      above = await this.#dependencies.jobs.find(above.plan.parent);
+    // An ancestor that is no longer kept may have been protected.
+    return above === null || (above !== job && isOfProtectedRef(above.spec) && !hasLocalChanges(above.spec));
   }
 
   #fingerprint(project: string, name: string): string {

@@ -113,7 +113,7 @@ export class ResultSearch {
 
   /**
    * Whether the job could run on this system now. While no runner suits the job, as when its pool is empty, the
-   * platform is taken to be the same unless the pools declare another. The files of a future machine are not known.
+   * platform is taken to be the same unless the active pools, or else the absent machines, have another. The files of a future machine are not known.
    */
   #couldRunOn({ spec, plan }: Job, system: string | undefined): boolean {
     if (system === undefined) return false;
@@ -123,8 +123,11 @@ export class ResultSearch {
     if (someRunnerCouldRun(state, plan, (one) => isReady(one) && systemAt(one, spec) === system)) return true;
     if (dependsOnMachine(spec) || someRunnerCouldRun(state, plan, isReady)) return false;
     const [os = '', arch = ''] = system.split('/');
-    const pools = poolsFor(state.pools.values(), plan).map(({ settings }) => settings.machine.labels);
-    return pools.length === 0 || pools.some((labels) => systemAt({ labels: { os, arch, ...labels } }, spec) === system);
+    const pools = poolsFor(state.pools.values(), plan).filter((pool) => pool.state === 'active');
+    if (pools.length === 0) return !someRunnerCouldRun(state, plan, (one) => systemAt(one, spec) !== system);
+    return pools.some(
+      ({ settings }) => systemAt({ labels: { os, arch, ...settings.machine.labels } }, spec) === system,
+    );
   }
 
   async #findLog({ id, finalAt }: FinalJob, { attempt }: EndedAttempt): Promise<LogLocationRecord | null> {

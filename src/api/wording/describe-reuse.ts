@@ -36,7 +36,7 @@ function describeMiss({ cause = 'new', job, changes = [], hasMoreChanges, detail
     tooOld: `the equal job ${job} is older than its maxAge`,
     unsuccessful: `the equal job ${job} did not succeed at once`,
     replaced: `another equal job has failed or has replaced the result of job ${job}`,
-    tainted: `a user connected to the equal job ${job}, a child of it ran out of memory or had an image with a tag of its own, or its secrets, inputs, limits or machine changed while it ran`,
+    tainted: `the equal job ${job} had a user's connection or children outside its key, or its secrets, inputs, limits or machine changed while it ran`,
     evicted: `the outputs or the log of the equal job ${job} are gone`,
     otherSystem: `no machine has the system on which the equal job ${job} ran`,
     unfinished: `the equal job ${job} has not ended`,

@@ -21,6 +21,7 @@ import type { Author } from '../../jobs/group.ts';
 import { imagesOf, isolationOf, isPrivileged } from '../../jobs/isolation.ts';
 import type { Job } from '../../jobs/job.ts';
 import { confinePriority, DEFAULT_NAME, DEFAULT_PRIORITY, type JobPlan } from '../../jobs/plan.ts';
+import { hasLocalChanges } from '../../jobs/ref-trust.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
 import { formatConstraint } from '../../resources/constraint.ts';
 import type { Caller, JobCaller } from '../access/permissions.ts';
@@ -111,6 +112,7 @@ function rightsOfParent(state: ClusterState, creator: Job, project: string): Aut
     ...(secrets && { secrets }),
     ...(inCi && { inCi }),
     ...(clusterHas(state, 'protectedRefs') && isOfProtectedRef(spec) && { ofProtectedRef: true as const }),
+    ...(clusterHas(state, 'repositories') && hasLocalChanges(spec) && { hasLocalChanges: true as const }),
   };
   return { scopes: [], grants: [{ ...grant, ...(limits ?? NO_LIMITS) }], job };
 }

@@ -43,12 +43,14 @@ export function limitToTrust(
 ): TrustedSpec | Refusal {
   if (!clusterHas(state, 'repositories')) return { spec: asked };
   const parent = by.kind === 'job' ? by.job : null;
-  const ofGroup = asked.group === undefined ? undefined : state.groups.get(asked.group)?.trust;
+  const group = asked.group === undefined ? undefined : state.groups.get(asked.group);
+  const ofGroup = group?.trust;
   if (ofGroup !== undefined && !byCluster && parent?.plan.group !== asked.group)
     return refuse('forbidden', 'group: only the cluster adds jobs to the pipeline of a connected repository', 'group');
   if (given === undefined && Array.isArray(asked.caches) && asked.caches.some((cache) => isMirrorCache(cache?.key)))
     return MIRROR_CACHE;
-  const spec = parent !== null && hasLocalChanges(parent.spec) ? withLocalChanges(asked) : asked;
+  const isChanged = (parent !== null && hasLocalChanges(parent.spec)) || group?.rights?.job?.hasLocalChanges === true;
+  const spec = isChanged ? withLocalChanges(asked) : asked;
   const trust = given ?? (parent === null ? ofGroup : parent.trust);
   if (trust === 'protected') return { spec, trust };
   if (trust === undefined && !requiresVerifiedRefs(state, projectOfSpec(spec))) return { spec };

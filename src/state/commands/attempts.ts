@@ -29,7 +29,8 @@ import { systemAt } from '../../jobs/reusable-job.ts';
 import { POOL_LABEL } from '../../matching/worker.ts';
 import { isAttemptEnd, isOutputs, isPlacement } from '../admission/field-checks.ts';
 import { withNextMemory } from '../jobs/out-of-memory.ts';
-import { taintAncestors, taintedIfOutdated } from '../jobs/result-keys.ts';
+import { taintedIfOutdated } from '../jobs/result-keys.ts';
+import { taintAncestors, taintAncestorsUnlessCovered } from '../jobs/reusable-parents.ts';
 import { devicesFor } from '../placement/held-devices.ts';
 import { asHost, checkLoan, hostsOf } from '../placement/lending.ts';
 import { checkPlacement, checkSuccession, currentAllocation, refuseAtWorker } from '../placement/placement.ts';
@@ -79,7 +80,7 @@ export const assign = defineLogCommand({
       takesOverFrom === null
         ? checkPlacement(changes.state, job, placement)
         : checkSuccession(changes.state, job.plan, placement, takesOverFrom);
-    return refusal ?? putStep(changes, job, next);
+    return refusal ?? putAssigned(changes, job, next);
   },
 });
 export type AssignCommand = CommandOf<typeof assign>;
@@ -178,6 +179,12 @@ export function putStep(changes: ChangeSet, before: Job, next: Job | Refusal): C
   return DONE;
 }
 
+function putAssigned(changes: ChangeSet, before: QueuedJob, assigned: LiveJob): CommandResult {
+  changes.putJob(before, assigned);
+  taintAncestorsUnlessCovered(changes, assigned);
+  return DONE;
+}
+
 export function isJob<J extends Job>(job: J | Refusal): job is J {
   return !isRefusal(job);
 }
@@ -232,7 +239,7 @@ function assignOnLoan(changes: ChangeSet, job: QueuedJob, assigned: LiveJob, bor
   const refusal = refuseAtWorker(state, allocation, job.plan) ?? checkLoan(state, job, allocation, borrowsAt);
   if (refusal !== null) return refusal;
   if (allocation !== found) changes.putRunner(allocation.record);
-  return putStep(changes, job, { ...assigned, current: { ...current, borrowsAt } });
+  return putAssigned(changes, job, { ...assigned, current: { ...current, borrowsAt } });
 }
 
 /**

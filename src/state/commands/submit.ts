@@ -37,7 +37,7 @@ import {
   repeatedLine,
   repeatedRequest,
 } from '../jobs/idempotency.ts';
-import { hasImageOutsideKey, taintAncestors } from '../jobs/result-keys.ts';
+import { taintAncestorsUnlessCovered, withImagesOfParent } from '../jobs/reusable-parents.ts';
 import { devicesFor } from '../placement/held-devices.ts';
 import { checkPlacement, nothingWaitsAhead } from '../placement/placement.ts';
 import type { ChangeSet, CommandResult } from '../tables/change-set.ts';
@@ -127,8 +127,9 @@ export function submitAs(changes: ChangeSet, command: SubmitCommand, by: Caller,
   if (tooManyKeys !== null) return tooManyKeys;
 
   state.cluster = { ...withoutPastRestarts(cluster, changes.now.at), submissions: job.sequence };
-  changes.putJob(null, placeAtOnce(changes, changes.admit(null, job), command.placement));
-  if (job.belowReusableJob && hasImageOutsideKey(state, job)) taintAncestors(changes, job);
+  const admitted = placeAtOnce(changes, changes.admit(null, job), command.placement);
+  changes.putJob(null, admitted);
+  taintAncestorsUnlessCovered(changes, admitted);
   return { ok: true, job: id };
 }
 
@@ -147,7 +148,7 @@ function createJob(
   origin: Origin,
 ): Job | Refusal {
   // The helper of a pipeline's job only moves files.
-  const hasOwnHelper = spec.helper !== undefined && command.keyScope !== 'group';
+  const hasOwnHelper = spec.helper !== undefined && !isOfPipeline(state, command);
   if (hasOwnHelper && spec.reuse !== undefined && spec.reuse.system === undefined) return HELPER_WITHOUT_SYSTEM;
   const related = findRelatedJobs(state, plan, command.outcomes, by);
   if (isRefusal(related)) return related;
@@ -174,6 +175,10 @@ function createJob(
     ...(traceparent !== undefined && { traceparent }),
   };
   return meetDependencies(submitJob(submission, now), related.outcomes, now);
+}
+
+function isOfPipeline({ groups }: ClusterState, { keyScope, spec: { group } }: SubmitCommand): boolean {
+  return keyScope === 'group' && group !== undefined && groups.get(group)?.pipeline === true;
 }
 
 function deploymentAbove(state: ClusterState, { parent, awaitedBy, group }: Job['plan']): Pick<Job, 'deploymentAbove'> {
@@ -236,7 +241,7 @@ function limitSubmission(state: ClusterState, command: SubmitCommand, caller: Ca
   const spec = isolateChild({ ...caller.job.spec, isolation: isolationOf(caller.job.spec) }, limited.spec);
   if (isRefusal(spec)) return spec;
   const isMarked = clusterHas(state, 'projectOfSubmitter') && isFromOtherProject(caller.job, spec);
-  return { ...limited, spec, ...(isMarked && { fromOtherProject: true }) };
+  return { ...limited, spec: withImagesOfParent(caller.job, spec), ...(isMarked && { fromOtherProject: true }) };
 }
 
 /**

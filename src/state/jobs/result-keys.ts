@@ -1,10 +1,8 @@
 import { secretKey } from '../../access/secret.ts';
 import { hash32 } from '../../base/hash.ts';
-import { imagesOf } from '../../jobs/isolation.ts';
 import type { Job } from '../../jobs/job.ts';
 import { resultKeyOf, systemAt } from '../../jobs/reusable-job.ts';
 import type { ResultKey } from '../../jobs/reuse.ts';
-import type { ChangeSet } from '../tables/change-set.ts';
 import { memoryRuleOf } from '../tables/queries.ts';
 import { secretsOf } from '../tables/secrets.ts';
 import type { ClusterState } from '../tables/state.ts';
@@ -42,25 +40,13 @@ export function taintedIfOutdated<Marked extends Job>(state: ClusterState, job: 
   return key === undefined || (isKeyCurrent(state, job, key) && !hasSystemChanged(state, job)) ? job : tainted(job);
 }
 
-/** Whether a child has an image whose tag can move without a change of its parent's key. */
-export function hasImageOutsideKey({ jobs }: ClusterState, { spec, plan }: Job): boolean {
-  const parent = plan.parent === null ? undefined : jobs.get(plan.parent);
-  const ofParent = parent === undefined ? [] : imagesOf(parent.spec);
-  return imagesOf(spec).some((name) => !name.includes('@') && !ofParent.includes(name));
-}
-
-/** Taints the unfinished ancestors of a job, because they may have used a result of it that cannot be trusted. */
-export function taintAncestors(changes: ChangeSet, { plan }: Job): void {
-  const parent = plan.parent === null ? undefined : changes.state.jobs.get(plan.parent);
-  if (parent === undefined) return;
-  const marked = tainted(parent);
-  if (marked !== parent) changes.putJob(parent, { ...marked, index: changes.now.index });
-  taintAncestors(changes, parent);
-}
-
-/** Whether the machine of a job's last attempt has reported another system since that attempt began. */
+/**
+ * Whether any attempt of a job began on another system than the one that the machine of its last attempt reports now.
+ * Earlier attempts count, because the last one may have used their children.
+ */
 function hasSystemChanged({ runners }: ClusterState, { past, spec }: Job): boolean {
-  const attempt = past.at(-1);
-  const runner = attempt && runners.get(attempt.runner);
-  return runner !== undefined && attempt?.system !== undefined && systemAt(runner, spec) !== attempt.system;
+  const last = past.at(-1);
+  const runner = last && runners.get(last.runner);
+  const current = runner === undefined ? last?.system : systemAt(runner, spec);
+  return past.some(({ system }) => system !== undefined && system !== current);
 }

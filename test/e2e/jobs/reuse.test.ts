@@ -557,6 +557,60 @@ describe('reuse', needs('sandboxes'), () => {
     expect((await child()).stdout).toBe(own.stdout);
   });
 
+  it('gives no result of a branch to a descendant of a protected job', async () => {
+    const { pipeline } = await team();
+    const script = `quorate run --cpu 0.1 --command-line -- quorate run --cpu 0.1 --reuse -- ${CHANCE}`;
+    const { path, commit, git } = await projectFolder({ '.gitlab-ci.yml': JSON.stringify({ job: { script } }) });
+    const log = async () =>
+      cluster()
+        .node(0)
+        .api.logs((await pipeline(path)).jobs[0]!.id!);
+    commit();
+    git('switch', '--create', 'topic');
+    await log();
+    expect(await log()).toContain('reused from');
+    git('switch', 'main');
+    expect(await log()).not.toContain('reused from');
+  });
+
+  it('marks the pipeline that a job with local changes starts', async () => {
+    const { pipeline, client, project } = await team();
+    const { path, commit, write } = await projectFolder({
+      '.gitlab-ci.yml': JSON.stringify({
+        outer: { script: 'git commit -qam all; quorate pipeline run --cpu 0.1 --file inner.yml' },
+      }),
+      'inner.yml': JSON.stringify({ inner: { script: 'true' } }),
+      a: '1',
+    });
+    commit();
+    write({ a: '2' });
+    await pipeline(
+      path,
+      ...['AUTHOR', 'COMMITTER'].flatMap((role) => [
+        `--variable=GIT_${role}_NAME=a`,
+        `--variable=GIT_${role}_EMAIL=a@b`,
+      ]),
+    );
+    const { items } = await client.jobs.list({ project });
+    expect(items.map(({ spec }) => spec.labels?.['ref.changed'])).toEqual(['true', 'true']);
+  });
+
+  it('runs a job whose list an unset variable has emptied, and one whose hook has only the system of its parent', async () => {
+    const { pipeline } = await team();
+    const hooks = { pre_get_sources_script: ['true'] };
+    const { path } = await projectFolder({
+      '.gitlab-ci.yml': JSON.stringify({
+        variables: { QUORATE_REUSE_SYSTEM: 'base' },
+        emptied: { variables: { QUORATE_INPUTS: '!$UNSET/**' }, script: 'cat a' },
+        kid: { trigger: { include: 'child.yml', strategy: 'depend' } },
+      }),
+      'child.yml': JSON.stringify({ hooked: { variables: { QUORATE_INPUTS: 'a' }, hooks, script: 'true' } }),
+      a: '1',
+    });
+    await pipeline(path);
+    expect((await pipeline(path)).ran).toEqual(['emptied', 'kid > hooked']);
+  });
+
   it('does not bring back a result of the other section when a later run is deleted', async () => {
     const { client, pipeline } = await team();
     const config = JSON.stringify({ job: { variables: { QUORATE_INPUTS: 'a' }, script: 'cat a' } });

@@ -49,6 +49,10 @@ describe('selectTree', () => {
     ['src/gen !src src/gen/keep', 'src/gen/keep'],
     ['!src !*.go', '.env docs/a.md'],
     ['!**', ''],
+    ['!*/', '.env a.go'],
+    ['!**/', '.env a.go'],
+    ['*/** !src', 'docs/a.md'],
+    ['src/gen !**/k*/ !**/c*/**', 'src/gen/c.go src/gen/keep'],
   ])('selects with `%s` the files `%s`, and the same again from those', async (written, expected) => {
     const patterns = written.split(' ');
     const selected = await select(patterns);
@@ -68,6 +72,7 @@ describe('selectTree', () => {
   it.each([
     ['scr', 'scr'],
     ['docs scr', 'scr'],
+    ['a.go/', 'a.go/'],
     ['src src/gen/*.c **/*.rs **/*.ts', 'src/gen/*.c **/*.rs'],
     ['docs a.go !*.go', 'a.go'],
   ])('refuses `%s`, because `%s` selects nothing', async (written, unmatched) => {

@@ -80,7 +80,7 @@ export function declaredInputsOf(
   const read = (name: string): string => variables.expand(`$${name}`).trim();
   const entries = read(INPUTS).match(/\S+/g);
   if (entries === null) return null;
-  const why = refusal?.replace('inputs.only: ', '') ?? whyMustRun(due, variables);
+  const why = refusal?.replace('inputs.only: ', '') ?? whyMustRun(due, variables) ?? findEmptyExclusion(entries);
   if (why !== null) return { kind: 'ignored', warning: `the job ignores ${INPUTS}, because ${why}` };
   // A log masks only the secrets that its job has, and an earlier job may have passed on the value of one.
   const isGiven = (variable: CiVariable): boolean =>
@@ -113,7 +113,7 @@ function whyMustRun({ job, artifactsFrom, producers, environmentAbove }: DueJob,
   if (hidden !== undefined) return `${hidden} is private or a file, or uses such a variable`;
   if (job.artifacts?.untracked === true || job.caches.some(({ untracked }) => untracked))
     return 'it keeps untracked files, which needs .git';
-  if (job.preGetSourcesScript.length > 0 && systemsIn(variables) === '')
+  if (job.preGetSourcesScript.length > 0 && variables.expand(`$${SYSTEM}`).trim() === '')
     return `its hook can use the programs of its machine; name those in ${SYSTEM}`;
   if (artifactsFrom.some((id) => producers?.get(id)?.listsModes === false))
     return 'it gets artifacts from before the upgrade of the cluster';
@@ -123,6 +123,12 @@ function whyMustRun({ job, artifactsFrom, producers, environmentAbove }: DueJob,
   if (job.caches.some((cache) => mayPassFiles(cache, variables)))
     return 'it shares a cache with other jobs; put $CI_JOB_NAME into the key, or use key:files with policy: pull';
   return null;
+}
+
+/** An unset variable in `!$FOLDER/**` would leave the job without any file, and a test runner would then pass. */
+function findEmptyExclusion(entries: readonly string[]): string | null {
+  const found = entries.find((entry) => /^!(?:\/(?:\*\*?)?)?$/.test(entry));
+  return found === undefined ? null : `${found} leaves out all files; if that is meant, write !**`;
 }
 
 /**

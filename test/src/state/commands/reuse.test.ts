@@ -11,6 +11,7 @@ import {
   assign,
   cancel,
   ended,
+  ending,
   FAILED,
   I1,
   jobId,
@@ -109,6 +110,17 @@ describe('a job that asks for reuse', () => {
     expect(replica.job(1)).toMatchObject({ state: 'waiting', why: 'reuse' });
     const { index } = replica.job(1);
     expect(replica.system({ ...hit, index }, { ...miss, index })).toMatchObject([{ ok: false }, { ok: true }]);
+  });
+
+  it('leaves no result if a user has retried it after an attempt', () => {
+    const { replica, miss } = waiting();
+    replica.system(miss, assign(1, 1));
+    replica.local(cancel(1));
+    replica.system(ended(1, 1, ending({ outcome: 'cancelled' })));
+    replica.local({ kind: 'retry', job: jobId(1), record: replica.job(1) as FinalJob });
+    replica.system({ ...miss, index: replica.job(1).index }, assign(1, 2), ended(1, 2));
+    expect(replica.job(1).state).toBe('succeeded');
+    expect(whyNotReusable(replica.job(1))).toBe('unsuccessful');
   });
 
   it('gets a sandbox, and is refused as a plain process without a system', () => {

@@ -1,0 +1,63 @@
+import { imagesOf } from '../../jobs/isolation.ts';
+import type { Job, LiveJob } from '../../jobs/job.ts';
+import { resultKeyOf, systemAt } from '../../jobs/reusable-job.ts';
+import type { JobSpec } from '../../jobs/spec.ts';
+import type { ChangeSet } from '../tables/change-set.ts';
+import { type ClusterState, isLive } from '../tables/state.ts';
+import { tainted } from './result-keys.ts';
+
+/**
+ * The result of a job can depend on those of its children. It stays reusable only while its key also covers what they
+ * see, as it does for the jobs of a test run. Any other descendant may run, but taints the job.
+ */
+
+/** Returns the spec of a child in which the tags that its parent uses have the digests of the parent's key. */
+export function withImagesOfParent(parent: Job, child: JobSpec): JobSpec {
+  const pinned = resultKeyOf(parent)?.facts.images;
+  if (pinned === undefined || imagesOf(child).length === 0) return child;
+  const ofParent = imagesOf(parent.spec);
+  const pin = (name: string): string => pinned[ofParent.indexOf(name)] ?? name;
+  const { image, services } = child;
+  return {
+    ...child,
+    ...(image && { image: typeof image === 'string' ? pin(image) : { ...image, name: pin(image.name) } }),
+    // Malformed commands may have any value here.
+    ...(Array.isArray(services) && { services: services.map((one) => ({ ...one, image: pin(one?.image) })) }),
+  };
+}
+
+/** Taints the ancestors whose keys do not cover a job. Call this when the job is submitted, and when it is assigned. */
+export function taintAncestorsUnlessCovered(changes: ChangeSet, job: Job): void {
+  const parent = job.belowReusableJob ? parentOf(changes.state, job) : undefined;
+  if (parent !== undefined) taintAncestors(changes, coversChild(changes.state, parent, job) ? parent : job);
+}
+
+/** Taints the unfinished ancestors of a job, because they may have used a result of it that cannot be trusted. */
+export function taintAncestors(changes: ChangeSet, job: Job): void {
+  const parent = parentOf(changes.state, job);
+  if (parent === undefined) return;
+  const marked = tainted(parent);
+  if (marked !== parent) changes.putJob(parent, { ...marked, index: changes.now.index });
+  taintAncestors(changes, parent);
+}
+
+function parentOf({ jobs }: ClusterState, { plan }: Job): Job | undefined {
+  return plan.parent === null ? undefined : jobs.get(plan.parent);
+}
+
+function coversChild(state: ClusterState, parent: Job, child: Job): boolean {
+  const { spec } = child;
+  // A child's own hit could be older than the parent allows.
+  if (spec.reuse !== undefined || imagesOf(spec).some((name) => !name.includes('@'))) return false;
+  if (spec.helper !== undefined && parent.spec.reuse?.system === undefined) return false;
+  return !isLive(child) || (isLive(parent) && hasSystemOfParent(state, parent, child));
+}
+
+/** Whether all that a child sees of its machine is a part of the system under which its parent's result is stored. */
+function hasSystemOfParent({ runners }: ClusterState, parent: LiveJob, child: LiveJob): boolean {
+  const runner = runners.get(child.current.runner);
+  const seen = runner && systemAt(runner, { ...child.spec, reuse: { ...parent.spec.reuse } });
+  // A child with an image sees only the platform, which is the first word of a system.
+  const { system } = parent.current;
+  return system !== undefined && (seen === system || seen === system.split(' ')[0]);
+}

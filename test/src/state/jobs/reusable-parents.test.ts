@@ -1,0 +1,63 @@
+import { expect, it } from 'vitest';
+import { jobPrincipal } from '../../../../src/access/auth.ts';
+import { whyNotReusable } from '../../../../src/jobs/reusable-job.ts';
+import { SYSTEM_LABEL } from '../../../../src/jobs/reuse.ts';
+import type { JobSpec } from '../../../../src/jobs/spec.ts';
+import { LATEST_LEVEL } from '../../../../src/state/tables/cluster-level.ts';
+import { assign, I1, jobId, R1, R2, register, submit, TestReplica } from '../../builders.ts';
+import { NO_FACTS, resultKey } from '../../reuse-builders.ts';
+
+const TAG = 'team/app:1';
+const PINNED = `${TAG}@sha256:${'a'.repeat(64)}`;
+const FIRST = {
+  os: 'linux',
+  arch: 'amd64',
+  'isolation.sandbox': 'yes',
+  'isolation.image': 'yes',
+  [SYSTEM_LABEL]: 'one',
+};
+const OTHER_FILES = { [SYSTEM_LABEL]: 'two' };
+const SMALL = { resources: { cpu: 0.1 } };
+
+/** Job 1 asks for reuse and runs on the first machine. Its child runs on a second one, which has these labels. */
+function family(parent: Partial<JobSpec>, child: Partial<JobSpec>, labels: Record<string, string> = {}) {
+  const replica = TestReplica.founded();
+  replica.system({ kind: 'raiseLevel', level: LATEST_LEVEL });
+  replica.system(register(R1, I1, undefined, FIRST), register(R2, I1, undefined, { ...FIRST, ...labels }));
+  replica.local(submit(1, { spec: { reuse: {}, ...SMALL, ...parent } }));
+  const key = resultKey({ facts: { ...NO_FACTS, images: parent.image === undefined ? [] : [PINNED] } });
+  const miss = { kind: 'missResult', job: jobId(1), index: replica.job(1).index, key, miss: { cause: 'new' } } as const;
+  expect(replica.system(miss, assign(1, 1))).toMatchObject([{ ok: true }, { ok: true }]);
+  const submitChild = (of: number, spec: Partial<JobSpec>) => {
+    const command = submit(of + 1, { spec: { parent: jobId(of), ...SMALL, ...spec } });
+    expect(replica.propose(jobPrincipal({ id: jobId(of), attempt: 1 }), [command])).toMatchObject([{ ok: true }]);
+  };
+  submitChild(1, child);
+  if (child.reuse === undefined) expect(replica.system(assign(2, 1, R2))).toMatchObject([{ ok: true }]);
+  return { replica, submitChild };
+}
+
+it.each([
+  ['is like it', null, {}, {}, {}],
+  ['sees other system files', 'tainted', {}, {}, OTHER_FILES],
+  ['sees other files of a system that it has named', null, { reuse: { system: 'test' } }, {}, OTHER_FILES],
+  ['names a digest', null, {}, { image: PINNED }, OTHER_FILES],
+  ['has its tag', null, { image: TAG }, { image: TAG }, OTHER_FILES],
+  ['has another tag', 'tainted', { image: TAG }, { image: 'team/app:2' }, {}],
+  ['has another architecture', 'tainted', { image: TAG }, { image: TAG }, { arch: 'arm64' }],
+  ['sees system files, unlike itself', 'tainted', { image: TAG }, {}, {}],
+  ['has a helper', 'tainted', { image: TAG }, { image: TAG, helper: { before: ['true'] } }, {}],
+  ['asks for reuse', 'tainted', {}, { reuse: {} }, {}],
+])('a job whose child %s is %s', (_, expected, parent, child, labels) => {
+  expect(whyNotReusable(family(parent, child, labels).replica.job(1))).toBe(expected);
+});
+
+it('a child gets the digest that the key of its parent has for a tag', () => {
+  expect(family({ image: TAG }, { image: TAG }).replica.job(2).spec.image).toBe(PINNED);
+});
+
+it('a grandchild taints a job', () => {
+  const { replica, submitChild } = family({}, {});
+  submitChild(2, {});
+  expect(whyNotReusable(replica.job(1))).toBe('tainted');
+});
