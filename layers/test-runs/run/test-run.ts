@@ -34,7 +34,7 @@ import { checkSkipLimit, describeLostTests, findLostTests } from './results/lost
 import { shortestPossibleMs, type RunReport, type TestRunListener } from './results/run-report.ts';
 import { runScript, type ScriptOutcome, type ScriptRequest } from './scripts/run-script.ts';
 import { readQuarantine } from './settings/quarantine.ts';
-import { hasConsent, type TestRunSettings } from './settings/settings.ts';
+import { hasConsent, needsList, type TestRunSettings } from './settings/settings.ts';
 import { openClusterSite } from './workers/cluster-site.ts';
 import type { CopyWorkspace } from './workers/copy-workspace.ts';
 import { openLocalSite } from './workers/local-site.ts';
@@ -86,7 +86,7 @@ export async function openTestRun(dependencies: TestRunDependencies, given: Test
     list,
     split,
     patterns: settings.patterns,
-    needsList: settings.filter !== undefined || quarantineFile !== undefined,
+    needsList: needsList(settings),
     hasConsent: hasConsent(settings.workers) && settings.workers.count !== 1,
     hasPools: (settings.poolBy ?? []).length > 0,
     env: { ...env, ...settings.workers.env },

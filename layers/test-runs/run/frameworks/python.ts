@@ -87,7 +87,7 @@ export async function detectDjango(request: FrameworkRequest): Promise<Framework
 function pythonFramework(
   name: string,
   found: ProgramInvocation | null,
-  { command, split, env, needsList, isFollowed }: FrameworkRequest,
+  { command, split, env, needsList, isFollowed, runsAll }: FrameworkRequest,
 ): Omit<Framework, 'startupMs'> {
   const { program = [], args = [] } = found ?? {};
   if (program.some((word) => /^-[bBdOPqsuv]*[IES]/.test(word)))
@@ -101,7 +101,7 @@ function pythonFramework(
     ...(isMeasured ? [COVERAGE_RUN] : []),
     withOwnPath(command),
   ].join('\n');
-  const script = isMeasured ? `${OWN_DATA_FILE}\n${withUsersDataFile}` : withUsersDataFile;
+  const script = isMeasured && !runsAll ? `${OWN_DATA_FILE}\n${withUsersDataFile}` : withUsersDataFile;
   let listed = new Map<string, readonly Test[]>();
   let configured: Configured = {};
   let isOneUnit = false;
@@ -110,7 +110,7 @@ function pythonFramework(
     const siblings = [...new Set(batch.map(familyOf))].flatMap((family) => listed.get(family) ?? []);
     const excluded = siblings.flatMap(({ id }) => (ids.has(id) ? [] : id));
     const tests = batch.map(({ id, unit }) => ({ id, unit }));
-    return JSON.stringify({ ...common, step, needsList, isFollowed, isOneUnit, tests, excluded });
+    return JSON.stringify({ ...common, step, needsList, isFollowed, runsAll, isOneUnit, tests, excluded });
   };
   const lastStep = (task: 'conclude' | 'report', parts: readonly FinalPart[]): TestStep | null => {
     const data = parts.flatMap((part, at) => Object.entries(part).map(([file, text]) => [`${at}-${file}`, text]));

@@ -6,6 +6,7 @@ import type { TestStep } from '../frameworks/common/framework.ts';
 import { lastLine } from '../results/describe-case.ts';
 import type { CopyWorkspace } from '../workers/copy-workspace.ts';
 import { type Slot, withMethods, WorkerLost } from '../workers/workspace.ts';
+import { asAssistant } from './hooks.ts';
 import { InterceptedScript } from './intercepted-script.ts';
 
 export interface AssistantDependencies {
@@ -99,7 +100,10 @@ export class Assistant {
       const script = new InterceptedScript(copy, onChange);
       const workspace = withMethods(copy, { run: (...args) => script.run(...args) });
       this.script = script;
-      await using running = new RunningStep(workspace, step(), { signal, outputTimeoutMs: LIMITS.testSilenceMs });
+      await using running = new RunningStep(workspace, asAssistant(step()), {
+        signal,
+        outputTimeoutMs: LIMITS.testSilenceMs,
+      });
       const { exitCode, output, timeout } = await running.ended;
       const end = timeout ?? `ended with exit code ${exitCode}`;
       const loss = new WorkerLost(`its script ${end} before it reached the tests: ${lastLine(output)}`, 'giveUp');

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { posix } from 'node:path';
 import type { Scheduler } from '../../../../src/testing/scheduler.ts';
+import type { Test } from '../../../../src/testing/test.ts';
 import { type DispatchContext, dispatchTests } from '../dispatch/dispatch-tests.ts';
 import { isToolCachePath } from '../files/returned-files.ts';
 import { asOneUnit } from '../frameworks/common/as-one-unit.ts';
@@ -85,8 +86,6 @@ export class DividedStart implements Entering {
   /** How many workers can have a share of the tests. */
   units = 1;
   hasFailure = false;
-  /** Whether the latest batch has left out tests or cases, as a recheck does. It matters only for tests in place. */
-  endsInPart = false;
   /** Whether no worker except the first may run these tests. */
   needsFirstWorker: boolean;
   /** The start as each worker that has run these tests has reported it. */
@@ -98,6 +97,8 @@ export class DividedStart implements Entering {
   /** A file that was changed or created during the tests, and that a retry has found in that state. */
   #unrestored: string | undefined;
   #highestExitCode = 1;
+  /** Whether the latest batch in place has left out tests or cases, as a recheck does, and whether it has failed. */
+  #lastBatch = { isPartial: false, hasFailed: false };
   /** The files that the tests have changed, by their paths in the project. */
   readonly #changes = new Map<string, Change>();
   /** The workspaces of the scripts, which stay open so that their changes can be undone. */
@@ -133,12 +134,15 @@ export class DividedStart implements Entering {
       if (event.kind === 'batchEnded' && event.failures.length > 0) this.hasFailure = true;
       context.onEvent(event);
     };
+    const filters = filtersFor(settings, label);
+    const filter = filters.filter ?? settings.filter;
     const own: DispatchContext = {
       ...context,
       // `setup` and `device` are removed, because the workers were set up before the script began.
       settings: {
         ...settings,
-        ...filtersFor(settings, label),
+        ...filters,
+        ...(filter && this.framework.listsSteps && { filter: orAll(filter) }),
         workers: { ...settings.workers, setup: undefined, device: undefined },
       },
       quarantine: quarantine.isQuarantined ? { isQuarantined: withBothLabels(quarantine.isQuarantined, label) } : {},
@@ -178,14 +182,25 @@ export class DividedStart implements Entering {
     return Math.max(this.#highestExitCode, Math.min(failures, HIGHEST_EXIT_CODE));
   }
 
-  /** Keeps `endsInPart` up to date. A repetition gets no recheck, so that its last batch has all tests. */
+  /**
+   * Returns whether later steps would find other results than those that count. Two flaky tests may each have passed in
+   * another batch, so that no batch has passed.
+   */
+  endsUnlikeVerdict(): boolean {
+    const { isPartial, hasFailed } = this.#lastBatch;
+    const isExcused = this.scheduler?.report().cases.some(({ verdict }) => verdict === 'quarantined');
+    return isPartial || (hasFailed && this.scheduler?.conclusion() === 'passed' && !isExcused);
+  }
+
+  /** Keeps `#lastBatch` up to date. A repetition gets no recheck, so that its last batch has all tests. */
   #watchingParts(framework: Framework): Framework {
     let all = 0;
     return {
       ...framework,
       readResults: async (tests, result) => {
         all = Math.max(all, tests.length);
-        this.endsInPart = tests.length < all || tests.some(({ omits = [] }) => omits.length > 0);
+        const isPartial = tests.length < all || tests.some(({ omits = [] }) => omits.length > 0);
+        this.#lastBatch = { isPartial, hasFailed: result.exitCode !== 0 };
         const read = await framework.readResults(tests, result);
         if (!this.#options.isRepeated) return read;
         const results = read.results.entries().map(([id, one]) => [id, { ...one, mayHideError: false }] as const);
@@ -293,6 +308,14 @@ function sharedFilesOf({ files }: FinishedStep): readonly string[] {
 
 function isOutput(path: string): boolean {
   return !isToolCachePath(path) || GENERATED_DOCUMENTS.test(path);
+}
+
+/** Returns a filter that keeps all tests where the given one would keep none. */
+function orAll(filter: (tests: readonly Test[]) => readonly Test[]): typeof filter {
+  return (tests) => {
+    const kept = filter(tests);
+    return kept.length > 0 ? kept : tests;
+  };
 }
 
 function expectingTests(framework: Framework, allowsEmpty: boolean): Framework {

@@ -43,6 +43,11 @@ export function withHooks(step: TestStep, starts: string): TestStep {
   return { ...step, script, files: { ...step.files, ...FILES } };
 }
 
+/** Makes the waiting processes of a script ignore SIGTERM. After a `timeout`, it would go on to the steps after them. */
+export function asAssistant(step: TestStep): TestStep {
+  return { ...step, files: { ...step.files, assistant: '' } };
+}
+
 /** Returns a script that prints each request, and never ends. */
 export function printingRequests(starts: string): string {
   return `${FUNCTIONS}\nquorate_print_requests ${starts}`;

@@ -1,3 +1,4 @@
+import { posix } from 'node:path';
 import type { Scheduler } from '../../../../src/testing/scheduler.ts';
 import {
   type DispatchContext,
@@ -5,7 +6,7 @@ import {
   warnOfUnsplitCommand,
   type RunResults,
 } from '../dispatch/dispatch-tests.ts';
-import { notDividedNotice } from '../frameworks/commands/whole-command.ts';
+import { notDividedNotice, testOfCommand } from '../frameworks/commands/whole-command.ts';
 import type { Framework, Script } from '../frameworks/common/framework.ts';
 import type { CopyWorkspace } from '../workers/copy-workspace.ts';
 import type { Site } from '../workers/workspace.ts';
@@ -104,7 +105,12 @@ export async function runScript(
   const onScheduled = (scheduler: Scheduler): void => onResults(new ScriptResults(scheduler, runs));
   let scheduler: Scheduler;
   try {
-    scheduler = await dispatchTests({ ...context, onScheduled }, framework, own, signal);
+    scheduler = await dispatchTests(
+      { ...context, quarantine: quarantineOf(context, script), onScheduled },
+      framework,
+      own,
+      signal,
+    );
   } finally {
     await Promise.all(pools.map(({ run }) => run.stopTests()));
   }
@@ -113,4 +119,18 @@ export async function runScript(
   if (frameworks.length > 0 && scheduler.report().cases.some(({ test, name }) => name !== test))
     warnOfUnsplitCommand(context, 'the tests that are not divided');
   return { results: new ScriptResults(scheduler, runs), frameworks: frameworks.length > 0 ? frameworks : [framework] };
+}
+
+/** Returns the quarantine for the script itself. An entry such as `e2e/*` means tests, not the steps of `e2e/run.sh`. */
+function quarantineOf(
+  { quarantine: { isQuarantined } }: DispatchContext,
+  { id }: Script,
+): DispatchContext['quarantine'] {
+  if (isQuarantined === undefined) return {};
+  const [program = ''] = id.split(' ');
+  const neighbour = testOfCommand(posix.join(posix.dirname(program), 'another file'));
+  return {
+    isQuarantined: (test, one) =>
+      isQuarantined(test, one) && !isQuarantined(neighbour, { ...one, suite: neighbour.id }),
+  };
 }

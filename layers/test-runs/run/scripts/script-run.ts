@@ -11,7 +11,7 @@ import { testOfCommand, notDividedNotice } from '../frameworks/commands/whole-co
 import type { Framework, Script, TestStep } from '../frameworks/common/framework.ts';
 import { NotDivided } from '../frameworks/common/not-divided.ts';
 import { isFailed } from '../frameworks/common/plugin-events.ts';
-import { hasConsent } from '../settings/settings.ts';
+import { hasConsent, needsList } from '../settings/settings.ts';
 import type { CopyWorkspace } from '../workers/copy-workspace.ts';
 import { type FinishedStep, type Slot, type StepControl, withMethods } from '../workers/workspace.ts';
 import { DividedStart, NoTests, scopeOf } from './divided-start.ts';
@@ -270,11 +270,13 @@ export class ScriptRun implements AsyncDisposable {
     const folder = this.#folderOf(start);
     const text = this.#textOf(start);
     return await this.#unlessRefused(start, signal, async () => {
-      const framework = await script.detect({ command: start.command, folder, env: start.env });
+      const runsAll = !needsList(this.#options.context.settings) && this.#placementOf(start).kind === 'inPlace';
+      const framework = await script.detect({ command: start.command, folder, env: start.env, runsAll });
       if (framework === null) return { answer: 'run' };
       this.#expectInterceptable(start);
       const isLast = this.#nameOf(start) === `\`${script.lastStart}\``;
-      const placement = this.#placementOf(start, isLast ? undefined : framework.ownBuildFolder);
+      const { kind: placement, reason } = this.#placementOf(start, isLast ? undefined : framework.ownBuildFolder);
+      if (reason !== null) this.#notify(`${this.#nameOf(start)} is not divided, because ${reason}`);
       const label = this.#divided.get(start.key)?.label ?? this.#labels.next(folder, text);
       const { context } = this.#options;
       const divided = new DividedStart({ start, framework, placement, isLast, label, folder });
@@ -318,12 +320,11 @@ export class ScriptRun implements AsyncDisposable {
   }
 
   /** @param unshared a folder that later steps may read, and that divided tests would not fill */
-  #placementOf(start: FrameworkStart, unshared: string | undefined): 'divided' | 'inPlace' {
+  #placementOf(start: FrameworkStart, unshared?: string): { kind: 'divided' | 'inPlace'; reason: string | null } {
     const { script, slots } = this.#options;
-    if (!script.hasOtherSteps) return 'divided';
+    if (!script.hasOtherSteps) return { kind: 'divided', reason: null };
     const reason = this.#reasonToStay(start, unshared);
-    if (reason !== null) this.#notify(`${this.#nameOf(start)} is not divided, because ${reason}`);
-    return reason !== null || slots.length === 1 ? 'inPlace' : 'divided';
+    return { kind: reason !== null || slots.length === 1 ? 'inPlace' : 'divided', reason };
   }
 
   #reasonToStay(start: FrameworkStart, unshared: string | undefined): string | null {
@@ -331,6 +332,7 @@ export class ScriptRun implements AsyncDisposable {
     if (!hasConsent(this.#options.context.settings.workers))
       return 'the script has other steps; --workers N divides it, and runs the earlier steps on each worker';
     if (start.engine !== null) return `other workers would use ${start.engine} too; move that to --setup`;
+    if (this.#options.script.rereadsFailures) return 'only one worker would know which tests jest has to repeat';
     const [left] = this.divided.flatMap((earlier) => earlier.findLeftFile(scopeOf(start)) ?? []);
     return left === undefined || this.#options.slots.length === 1
       ? null
@@ -340,7 +342,7 @@ export class ScriptRun implements AsyncDisposable {
   /** Returns whether the later steps of this script would lack something that the tests have left. */
   #mustRepeat(divided: DividedStart, script: InterceptedScript): boolean {
     if (!this.#options.script.hasOtherSteps || divided.isLast) return false;
-    if (divided.isInPlace) return divided.lastScript !== script || divided.endsInPart;
+    if (divided.isInPlace) return divided.lastScript !== script || divided.endsUnlikeVerdict();
     // The effects of the tests may be what has failed the earlier attempt.
     if (this.#hasFailedItself) return true;
     const partial = divided.findPartialFile(script);

@@ -40,7 +40,7 @@ export interface FrameworkStart {
   /** A program such as `docker` that the script has used, and whose effects are not confined to the worker. */
   readonly engine: string | null;
   /**
-   * What the script has put around the process: `valgrind`, or `attributes` such as its user, namespaces or
+   * What the script has put around the process: `valgrind`, `time`, or `attributes` such as its user, namespaces or
    * tracer.
    */
   readonly wrapper: string | null;

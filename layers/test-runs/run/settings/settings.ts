@@ -109,3 +109,8 @@ export interface PrepareScript {
   readonly lockFiles: readonly string[];
   readonly cache: 'use' | 'refresh';
 }
+
+/** Whether the run treats some tests differently, so that it must know them in advance. */
+export function needsList({ filter, quarantineFile }: TestRunSettings): boolean {
+  return filter !== undefined || quarantineFile !== undefined;
+}

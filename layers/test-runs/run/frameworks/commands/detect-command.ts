@@ -36,11 +36,11 @@ export async function detectCommand(request: FrameworkRequest, detect: Detect): 
   const framework =
     direct ?? detectCtest(request, (reason) => undivided(request, reason)) ?? (await detectGoogleTestInScript(request));
   if (framework !== null) return { ...framework, launchers: findLaunchers(request.command, request.folder) };
-  const detectStart: Script['detect'] = ({ command, folder, env }) => {
+  const detectStart: Script['detect'] = ({ command, folder, env, runsAll }) => {
     const ofWorker = Object.entries(env).filter(([name]) => !OF_MACHINE.test(name));
     const ofUser = Object.entries(request.env ?? {}).filter(([name]) => OF_MACHINE.test(name));
     const place = { folder: resolve(request.folder, folder), env: Object.fromEntries([...ofWorker, ...ofUser]) };
-    return detectAny({ ...request, ...place, command, name: null, isFollowed: true });
+    return detectAny({ ...request, ...place, command, name: null, isFollowed: true, runsAll });
   };
   return scriptFramework(request, detectStart);
 }

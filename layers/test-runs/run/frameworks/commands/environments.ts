@@ -48,6 +48,9 @@ export function environmentsFramework(request: FrameworkRequest, tool: Environme
     const read = await readWhole(test, result);
     const { ms = 0, cases = [] } = read.results.get(test.id) ?? {};
     if (cases.length === 0) return read;
+    // Among the steps of a script, an environment without a failed test may publish, so it is not retried.
+    if (request.runsAll && batch.exitCode && cases.length === 1 && cases[0]?.isSummary)
+      return { results: new Map([[test.id, { ms, cases: [] }]]), error: `${term} ${test.id} failed\n${result.output}` };
     let message: string | undefined;
     for await (const line of readStepLines(result, 'command.log'))
       message ??= tool.skipReason(line, test.id, result.exitCode);
@@ -62,6 +65,7 @@ export function environmentsFramework(request: FrameworkRequest, tool: Environme
   return {
     name,
     startupMs: 20,
+    listsSteps: true,
     ...(ASKS_FOR_UPDATE.test(request.command.join(' ')) && { updatesFiles: true }),
     list: { script: `${shellWords(list)} >"$QUORATE_TEST_OUT/list"` },
     async readList(result) {

@@ -11,6 +11,7 @@ import { codeOf, scriptsOfPackage, shapeOf } from './script-steps.ts';
 import { textOfFiles, wholeCommand } from './whole-command.ts';
 
 const ENVIRONMENTS = ['venv', '.venv', 'env'];
+const ONLY_FAILURES = /\bjest\b.* (?:-f|--only-?failures)\b/i;
 
 /** Returns the framework for a command that runs unchanged, while the frameworks that it starts are divided. */
 export function scriptFramework(request: FrameworkRequest, detect: Script['detect']): Framework {
@@ -29,7 +30,7 @@ export function scriptFramework(request: FrameworkRequest, detect: Script['detec
       // shim.sh loads this observer into an RSpec that runs by itself.
       return { ...step, files: { ...step.files, ...observingRSpec(id) } };
     },
-    script: { id, detect, hasOtherSteps, lastStart },
+    script: { id, detect, hasOtherSteps, lastStart, rereadsFailures: ONLY_FAILURES.test(`${source}\n${code}`) },
     // Workers get a virtual environment only if the command uses it.
     installed: ENVIRONMENTS.filter((name) => words.includes(name) && isVirtualEnvironment(join(folder, name))),
     launchers: named.length > 0 ? named : findLaunchersOfProject(folder),

@@ -5,8 +5,8 @@ quorate_begin_command() {
   mkfifo "$QUORATE_TEST_IN/output" || exit
   # Scripts end their servers with `kill 0`, which also reaches the processes around them.
   trap : TERM
-  # In the project, ask.sh would take this process for a server of the script.
-  (trap '' TERM && cd / && exec tee "$QUORATE_TEST_OUT/command.log") <"$QUORATE_TEST_IN/output" &
+  # In the project or with this variable, ask.sh would take this process for a server of the script.
+  (trap '' TERM && cd / && unset QUORATE_TEST_STARTS && exec tee "$QUORATE_TEST_OUT/command.log") <"$QUORATE_TEST_IN/output" &
   quorate_tee=$!
   : >"$QUORATE_TEST_IN/began"
   date +%s.%N >"$QUORATE_TEST_OUT/command.times"

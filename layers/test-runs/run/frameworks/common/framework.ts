@@ -95,6 +95,8 @@ export interface Framework {
   readonly notices?: readonly string[];
   /** Whether the framework always lists one test, so that one worker is enough. */
   readonly isOneTest?: true;
+  /** Whether a listed test may be a step such as a build, which a filter for the tests of a script must not skip. */
+  readonly listsSteps?: true;
   /** Whether the command's exit code is the number of its failed cases. */
   readonly exitsWithFailureCount?: true;
   /** The folder of the project for which each worker has a substitute, unless the tests run in their place. */
@@ -209,6 +211,8 @@ export interface Script {
   readonly id: string;
   /** Whether the script may do anything besides starting one framework. */
   readonly hasOtherSteps: boolean;
+  /** Whether the script may ask jest for the failures of an earlier start, which only one worker would know. */
+  readonly rereadsFailures: boolean;
   /** The command of the framework in the script's folder after which nothing follows, or null if none is known. */
   readonly lastStart: string | null;
   /**
@@ -216,7 +220,7 @@ export interface Script {
    * @param start the process, whose folder is relative to that of the script
    * @throws NotDivided if the framework cannot divide the process's command
    */
-  detect(start: Required<Pick<FrameworkRequest, 'command' | 'folder' | 'env'>>): Promise<Framework | null>;
+  detect(start: Required<Pick<FrameworkRequest, 'command' | 'folder' | 'env' | 'runsAll'>>): Promise<Framework | null>;
 }
 
 /** What a framework knows only after it has listed the tests. */
@@ -260,6 +264,11 @@ export interface FrameworkRequest {
    * of all batches, or every batch writes to its path, so that the caller notices that the file is incomplete.
    */
   readonly isFollowed?: boolean;
+  /**
+   * Whether each batch has all tests of the command, and runs in its place in a script. The framework then keeps its own
+   * order, limit of failures, coverage and reports, and no further step starts it to merge anything.
+   */
+  readonly runsAll?: boolean;
   /** The patterns that select tests, for a framework whose ids are known only while the tests run. */
   readonly patterns?: TestPatterns | undefined;
 }

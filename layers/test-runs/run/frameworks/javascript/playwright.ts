@@ -9,7 +9,7 @@ import { findNodeTool, type PluginListing, pluginSteps } from './node-plugin.ts'
 const UNDIVIDED = /^--(shard|last-failed|list|test-list)$/;
 
 /** The flags of a batch, which override earlier ones. */
-const BATCH = '--workers=1 --max-failures=0';
+const BATCH = '--workers=1';
 const SELECTION = ' --test-list="$QUORATE_TEST_IN/tests"';
 /** Playwright empties its output folder at its start, so each batch has its own, unless it is the only one of a script. */
 const OUTPUT = '$([ -n "$QUORATE_TEST_IN_PLACE" ] || echo "--output=test-results/batch-$$")';
@@ -30,7 +30,8 @@ export async function detectPlaywright(request: FrameworkRequest): Promise<Frame
   const found = findNodeTool(request, 'playwright', UNDIVIDED);
   if (found === null || (!found.isWrapped && found.args[0] !== 'test')) return null;
   const args = withoutFlags(found.args, { '--ui': 0, '--': 0 });
-  const command = `${found.start} ${shellWords(withoutFlags(args, { '-x': 0 }))}`;
+  const batchArgs = request.runsAll ? args : [...withoutFlags(args, { '-x': 0 }), '--max-failures=0'];
+  const command = `${found.start} ${shellWords(batchArgs)}`;
   const updatesFiles = (lastFlagValue(found.args, /^(-u|--update-snapshots)$/) ?? 'none') !== 'none';
   const reporters = lastFlagValue(found.args, /^--reporter$/);
   const merge = ({ playwright }: PluginListing): string => {

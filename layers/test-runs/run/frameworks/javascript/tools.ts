@@ -38,8 +38,8 @@ export async function detectJest(request: FrameworkRequest): Promise<Framework |
   };
 }
 
-function optionsOf({ needsList, hasPools, isFollowed }: FrameworkRequest): Readonly<Record<string, unknown>> {
-  return { needsList, hasPools, isFollowed };
+function optionsOf({ needsList, hasPools, isFollowed, runsAll }: FrameworkRequest): Readonly<Record<string, unknown>> {
+  return { needsList, hasPools, isFollowed, runsAll };
 }
 
 /**
@@ -83,5 +83,10 @@ export async function detectMocha(request: FrameworkRequest): Promise<Framework 
   if (found === null) return null;
   if (found.args.some((word) => /^(-w|--watch)$/.test(word))) throw new UsageError('--watch never ends', 'remove it');
   const list = `${found.start} ${shellWords(found.args)}`;
-  return { name: 'mocha', startupMs: 400, exitsWithFailureCount: true, ...pluginSteps({ split: request.split, list }) };
+  return {
+    name: 'mocha',
+    startupMs: 400,
+    exitsWithFailureCount: true,
+    ...pluginSteps({ split: request.split, options: optionsOf(request), list }),
+  };
 }

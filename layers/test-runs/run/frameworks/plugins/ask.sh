@@ -5,6 +5,7 @@
 
 _starts=$QUORATE_TEST_STARTS
 _inputs=$QUORATE_TEST_IN
+[ ! -f "$_inputs/assistant" ] || trap '' TERM
 # A command substitution has its own descriptors 1 and 2, so the checks below look at these copies.
 exec 6>&2 7>&1
 
@@ -52,9 +53,21 @@ fi
 # shellcheck disable=SC2012 # BusyBox's readlink takes only one file.
 list_links() { QUOTING_STYLE=literal ls -l "$@" | sed 's|$|/|'; }
 
-# Succeeds if a process may change the project meanwhile: it works there, or has a file open there. The processes that
-# have started this one count only with a file that is open for writing, as the log of a server in them is. A package
-# manager that labels its output runs other packages in parallel, so only this package's folder counts then.
+# Succeeds if the script has a process besides those with the given ids and the subshells of this file.
+has_background_process() {
+  # shellcheck disable=SC2013 # The paths have no blanks.
+  for _file in $(grep -lF "QUORATE_TEST_STARTS=$_starts" /proc/[0-9]*/environ); do
+    _other=${_file%/environ}
+    case $1 in *" ${_other#/proc/} "*) continue ;; esac
+    ! grep -q . "$_other/cmdline" || cmp -s "$_other/cmdline" /proc/$$/cmdline || return 0
+  done
+  false
+}
+
+# Succeeds if a process may change the project meanwhile: it belongs to the script, works there, or has a file open
+# there. The processes that have started this one count only with a file that is open for writing, as the log of a
+# server in them is. A package manager that labels its output runs other packages in parallel, so only this package's
+# folder counts then.
 has_neighbours() (
   _folder=$(pwd -P)
   [ $_output = labelled ] || _folder=$(cd -P "$_starts/../../project" && pwd)
@@ -71,6 +84,7 @@ has_neighbours() (
   for _process in /proc/[0-9]*; do
     case $_waiting in *" ${_process#/proc/} "*) ;; *) set -- "$@" "$_process/cwd" "$_process/fd/" ;; esac
   done
+  if [ $_output != labelled ] && has_background_process "$_waiting"; then exit 0; fi
   list_links "$@" | grep -qF -e "-> $_folder/"
 ) 2>/dev/null
 
@@ -88,8 +102,14 @@ list_callers() {
 find_wrapper() {
   [ "$(/bin/sh "$_inputs/context.sh")" = "$(cat "$_starts/context")" ] || { echo attributes && return; }
   case $(cat "/proc/$PPID/comm" 2>/dev/null) in
-    memcheck-* | helgrind-* | drd-* | massif-* | callgrind-*) echo valgrind ;;
+    memcheck-* | helgrind-* | drd-* | massif-* | callgrind-*) echo valgrind && return ;;
   esac
+  # A later step may check what `time` has written to a file.
+  for _process in $(list_callers); do
+    if [ "$(cat "/proc/$_process/comm")" = time ] && tr '\0' ' ' <"/proc/$_process/cmdline" | grep -qE ' (-[a-z]*o|--output)'; then
+      echo time && return
+    fi
+  done 2>/dev/null
 }
 
 # Prints the commands that set the limits of this process. A hard limit comes twice, because it may rise or fall.

@@ -53,6 +53,8 @@ exports.listing = listing;
 exports.split = split;
 /** The options that were derived from the command line (`NodePlugin.options`). */
 exports.options = options;
+/** Whether this process has all tests, so that the tool keeps its own order, limit of failures and coverage. */
+exports.runsAll = Boolean(options.runsAll && !tests?.some(({ omits }) => omits));
 /** @type {(file: string) => string} */
 exports.pathOf = (file) => relative(project, file);
 /** @type {(name: string | undefined, file: string) => string} */
@@ -122,6 +124,7 @@ exports.THRESHOLDS = 'its coverage thresholds need all tests';
  * @type {(setting: string | false | undefined) => string | undefined}
  */
 exports.serialNotice = (setting) => {
+  if (exports.runsAll) return undefined;
   if (setting === exports.THRESHOLDS) return `the command runs on one worker, because ${setting}`;
   return setting && !split
     ? `files run on one worker because of ${setting}; to divide them, add --split file`

@@ -51,7 +51,9 @@ function withPlugin(config) {
   const coverageReporters = [...config.coverageReporters, batch.lcovReporter(coverageDirectory)];
   const observed = { ...config, reporters, coverageDirectory, coverageReporters };
   // A verbose jest does not give reporters what the tests print.
-  return batch.whole ? observed : { ...observed, testSequencer: __filename, maxWorkers: 1, bail: 0, verbose: false };
+  return batch.whole
+    ? observed
+    : { ...observed, testSequencer: __filename, maxWorkers: 1, bail: batch.runsAll ? config.bail : 0, verbose: false };
 }
 
 /**
@@ -81,7 +83,7 @@ const hasThresholds = (config = jest.users) =>
  */
 function mergesCoverage(config = jest.users) {
   // Each pool must meet the thresholds by itself.
-  if (hasThresholds(config) && batch.options.hasPools) return false;
+  if (batch.options.runsAll || (hasThresholds(config) && batch.options.hasPools)) return false;
   return config.collectCoverage && config.coverageProvider === 'babel';
 }
 
@@ -103,11 +105,17 @@ async function mergeCoverage() {
   process.exit(reporter.getLastError() ? 1 : 0);
 }
 
+/** @param {object} options */
+async function usersSequencer(options) {
+  const Sequencer = await jest.reader.require('jest-util').requireOrImportModule(jest.users.testSequencer);
+  return new Sequencer(options);
+}
+
 /** @type {(found: Test[], workers: string, options: object) => Promise<void>} */
 async function list(found, workers, options) {
   const { testSequencer, reporters, testResultsProcessor } = jest.users;
   if (found.length === 0) batch.runWhole('jest finds no tests');
-  const thresholds = hasThresholds() && !mergesCoverage() && batch.THRESHOLDS;
+  const thresholds = hasThresholds() && !mergesCoverage() && !batch.runsAll && batch.THRESHOLDS;
   if (thresholds && !batch.options.needsList) batch.runWhole(thresholds);
   if (Number(jest.users.testFailureExitCode) !== 1) batch.runWhole('it sets `testFailureExitCode`');
   const serial =
@@ -116,8 +124,7 @@ async function list(found, workers, options) {
     (workers === '1' && '--runInBand or `maxWorkers: 1`') ||
     batch.unknownReporter([...(reporters ?? []), testResultsProcessor]);
   // A sequencer may also leave files out.
-  const Sequencer = serial && (await jest.reader.require('jest-util').requireOrImportModule(testSequencer));
-  const files = Sequencer ? await new Sequencer(options).sort(found) : found;
+  const files = serial ? await (await usersSequencer(options)).sort(found) : found;
   const listed = files.map((one) => ({ id: idOf(one), suite: batch.pathOf(one.path) }));
   batch.limitFailures(jest.users.bail);
   batch.listFiles(listed, serial, { defersThresholds: hasThresholds() && mergesCoverage() });
@@ -180,7 +187,7 @@ module.exports = class {
    */
   async sort(files) {
     if (batch.task) await mergeCoverage();
-    files.sort((a, b) => (idOf(a) < idOf(b) ? -1 : 1));
+    if (!batch.runsAll) files.sort((a, b) => (idOf(a) < idOf(b) ? -1 : 1));
     const workers = await requestedWorkers().catch(() => (jest.users.maxWorkers === 1 ? '1' : ''));
     if (batch.isListing()) await list(files, workers, this.options);
     if (usesChildrenAlone(files, workers)) endLateWork(files.length);
@@ -190,8 +197,13 @@ module.exports = class {
     const selected = files.filter((file) => order.has(idOf(file)));
     selected.map(idOf).forEach(batch.expect);
     enterPhase('globalHooks');
-    return selected.sort((a, b) => order.get(idOf(a)) - order.get(idOf(b)));
+    if (!batch.runsAll) return selected.sort((a, b) => order.get(idOf(a)) - order.get(idOf(b)));
+    this.users = await usersSequencer(this.options);
+    return await this.users.sort(selected);
   }
 
-  cacheResults() {}
+  /** Records the failures and timings for later starts of jest, if they are those of all tests. */
+  cacheResults(...args) {
+    this.users?.cacheResults(...args);
+  }
 };

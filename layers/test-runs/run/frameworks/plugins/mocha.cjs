@@ -48,7 +48,12 @@ function list(runner, { exit, parallel, passOnFailingTestSuite, file = [], repor
     (exits && '--exit') ||
     batch.unknownReporter([reporter]);
   // If one batch has all files, only mocha itself can stop early.
-  if (runner.suite.bail() && !batch.split && (serial || (process.env.QUORATE_TEST_WORKERS ?? '1') === '1'))
+  if (
+    runner.suite.bail() &&
+    !batch.split &&
+    !batch.runsAll &&
+    (serial || (process.env.QUORATE_TEST_WORKERS ?? '1') === '1')
+  )
     batch.runWhole('it uses --bail; to divide it, add --split file');
   if (runner.suite.bail()) batch.limitFailures(1);
   const files = ids.map((id) => ({ id, suite: id }));
@@ -66,7 +71,7 @@ function select(runner) {
   const empty = { fn() {}, async: 0, sync: true, isOmitted: true };
   if (batch.omitted) root.eachTest((test) => test.fullTitle().match(batch.omitted) && Object.assign(test, empty));
   const disableBail = (suite) => suite.bail(false).suites.forEach(disableBail);
-  if (root.bail()) disableBail(root);
+  if (root.bail() && !batch.runsAll) disableBail(root);
   runner.total = runner.grepTotal(root);
 }
 

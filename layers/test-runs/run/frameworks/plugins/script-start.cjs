@@ -23,8 +23,11 @@ function isOwnProgram() {
 function ask() {
   // The runner of Node takes its files as they are given, and may have none.
   const words = ['node', execPath, ...execArgv, ...process.argv.slice(1)];
+  const ignore = () => {};
+  if (existsSync(join(env.QUORATE_TEST_IN, 'assistant'))) process.on('SIGTERM', ignore);
   const { status } = spawnSync('/bin/sh', [join(env.QUORATE_TEST_IN, 'ask.sh'), ...words], { stdio: 'inherit' });
   if (status !== RUN) process.exit(status ?? 1);
+  process.off('SIGTERM', ignore);
   // A framework that the tests start is a part of them, so the hooks are removed.
   delete env.QUORATE_TEST_STARTS;
   env.PATH &&= env.PATH.replaceAll(SHIMS, '');

@@ -53,8 +53,10 @@ if [ -n "$QUORATE_TEST_STARTS" ]; then
   case "$_name $* " in
     docker* | podman* | systemctl*) echo "$_name" >"$QUORATE_TEST_STARTS/engine" ;;
     'go test '* | 'cargo '*test' '* | 'mvn '* | 'gradle '* | 'rspec '* | 'bundle exec rspec '*)
+      [ ! -f "$QUORATE_TEST_IN/assistant" ] || trap : TERM
       /bin/sh "$QUORATE_TEST_IN/ask.sh" "$_name" "$_name" "$@"
       _code=$?
+      trap - TERM
       [ $_code = 200 ] || exit $_code
       unset QUORATE_TEST_STARTS
       # shellcheck disable=SC1091,SC3067 # The file is one of the step. dash, bash and BusyBox have `-O`.

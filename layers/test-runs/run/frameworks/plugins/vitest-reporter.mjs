@@ -123,7 +123,7 @@ class Reporter {
     if (!coverageMaps.staysInProject(mergesCoverage(vitest))) config.coverage.reportsDirectory = batch.PARTIAL_COVERAGE;
     config.coverage.reporter.push(batch.lcovReporter(resolve(config.root, config.coverage.reportsDirectory)));
     if (batch.whole) return;
-    config.coverage.reportOnFailure = true;
+    if (!batch.runsAll) config.coverage.reportOnFailure = true;
     this.configs = [config, ...projects.map((project) => project.config)];
     for (const one of this.configs) one.includeTaskLocation ||= batch.split === 'test';
     const find = specifications.getRelevantTestSpecifications.bind(specifications);
@@ -177,7 +177,8 @@ class Reporter {
    * @returns {TestSpecification[]}
    */
   select(files) {
-    for (const one of this.configs) Object.assign(one, { bail: 0, minWorkers: 1, maxWorkers: 1 });
+    for (const one of this.configs)
+      Object.assign(one, { ...(!batch.runsAll && { bail: 0 }), minWorkers: 1, maxWorkers: 1 });
     if (mergesCoverage(this.vitest)) this.coveragePurpose = hasThresholds(this.vitest) ? 'check' : 'report';
     if (batch.isRecheck || this.coveragePurpose) delete this.vitest.coverageProvider?.resolveOptions().thresholds;
     const isGlobal = batch.omitted && this.vitest.config.testNamePattern;

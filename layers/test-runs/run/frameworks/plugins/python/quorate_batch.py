@@ -13,6 +13,7 @@ from quorate_step import (
     IS_ONE_UNIT,
     IS_ONLY_WORKER,
     NEEDS_LIST,
+    RUNS_ALL,
     STEP,
     Fields,
     Selection,
@@ -82,7 +83,7 @@ class Selector:
         if STEP == "list":
             for reason in reasons_to_run_whole(session.config, self.mode):
                 return note(reason)
-            for reason in reasons_for_one_process(session, self.mode):
+            for reason in () if RUNS_ALL else reasons_for_one_process(session, self.mode):
                 if NEEDS_LIST:
                     emit("list", tests=as_one_unit)
                 return note(reason)

@@ -11,7 +11,7 @@ from collections import defaultdict
 from pathlib import Path
 from typing import Any
 
-from quorate_step import IN, IS_FOLLOWED, LCOV, OUT, PROJECT
+from quorate_step import IN, IS_FOLLOWED, LCOV, OUT, PROJECT, RUNS_ALL
 
 RUN_PART = "final-run.json"
 
@@ -89,8 +89,10 @@ def export_coverage_run() -> None:
     def export() -> None:
         os.chdir(PROJECT)
         try:
-            coverage.combine()
-            if IS_FOLLOWED:
+            # Combining would remove the files of `--parallel-mode`, which later steps combine themselves.
+            if not RUNS_ALL:
+                coverage.combine()
+            if IS_FOLLOWED and not RUNS_ALL:
                 save(coverage, RUN_PART)
             coverage.lcov_report(outfile=LCOV, ignore_errors=True)
         except module.CoverageException as error:

@@ -26,6 +26,7 @@ from quorate_step import (
     LEAVES_STOP_TO_FRAMEWORK,
     PROJECT,
     REQUEST,
+    RUNS_ALL,
     STEP,
     WORKER,
     emit,
@@ -65,7 +66,10 @@ def may_be_read_later(folder: str) -> bool:
 def override(options: Namespace) -> None:
     """Changes the user's options of pytest and its plugins to what this step needs."""
     values: dict[str, Any] = dict(numprocesses=0, dist="no", distload=False, tx=[], looponfail=False, usepdb=False)
-    if not (IS_LAST_STEP and IS_FOLLOWED):
+    if RUNS_ALL:
+        # Without a report of the user's, pytest-cov prints one.
+        values.update(cov_report={**report_of_batch(), **(getattr(options, "cov_report", None) or {"term": None})})
+    elif not (IS_LAST_STEP and IS_FOLLOWED):
         values.update(no_cov_on_fail=False, cov_report={"term": None} if IS_LAST_STEP else report_of_batch())
     if IS_LAST_STEP:
         # A session without tests must not replace the reports of those that have run.
@@ -93,7 +97,7 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> HookWrapper:
         # pytest-cov starts here, with an earlier copy of the options.
         override(early_config.known_args_namespace)
         is_merged_later = getattr(early_config.known_args_namespace, "cov_source", None) and not IS_LAST_STEP
-        if is_merged_later or not IS_FOLLOWED:
+        if not RUNS_ALL and (is_merged_later or not IS_FOLLOWED):
             os.environ["COVERAGE_FILE"] = os.path.join(IN, ".coverage")
     yield
 
@@ -110,7 +114,8 @@ def pytest_cmdline_main(config: pytest.Config) -> HookWrapper:
     override(config.option)
     register(Worker(config, mode))
     selector = Selector(mode)
-    for plugin in [Conclusion()] if IS_LAST_STEP else [CoveragePart(), Remarks(), selector]:
+    coverage = [] if RUNS_ALL else [CoveragePart()]
+    for plugin in [Conclusion()] if IS_LAST_STEP else [*coverage, Remarks(), selector]:
         register(plugin)
     outcome = yield
     # If the session has only listed, the exit code that plugins give it for running nothing must not count.

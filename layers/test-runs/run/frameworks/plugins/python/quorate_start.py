@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+import signal
 import sys
 
 FRAMEWORK = re.compile(r"(py\.?test(-3)?|unittest|manage\.py|django(-admin(\.py)?)?|tox|nox)$")
@@ -46,9 +47,13 @@ def is_framework() -> bool:
 def ask() -> None:
     """Ends this process with the verdict of the divided tests, or returns if it should run them itself."""
     script = os.path.join(os.environ["QUORATE_TEST_IN"], "ask.sh")
+    own_handler = signal.getsignal(signal.SIGTERM)
+    if os.path.exists(os.path.join(os.environ["QUORATE_TEST_IN"], "assistant")):
+        signal.signal(signal.SIGTERM, signal.SIG_IGN)
     code = os.spawnv(os.P_WAIT, "/bin/sh", ["sh", script, "python", sys.executable, *own_arguments()])
     if code != RUN:
         os._exit(1 if code < 0 else code)
+    signal.signal(signal.SIGTERM, own_handler)
     # A framework that the tests start is a part of them, so the hooks are removed.
     shims = os.path.join(os.environ.pop("QUORATE_TEST_STARTS"), "bin")
     if "PATH" in os.environ:
