@@ -12,7 +12,12 @@ import type { ClusterState } from '../../../src/state/index.ts';
 import { refuseBelowLevel } from '../../../src/state/tables/cluster-level.ts';
 import { connectRepository, disconnectRepository, readRepository } from '../api/repository-endpoints.ts';
 import { type ConnectedRepositoryView, type repositoryRequest, toRepositoryView } from '../api/repository-view.ts';
-import { forgeSecretsName, type Repository, type RepositoryAddress } from '../rules/forges/repository.ts';
+import {
+  forgeSecretsName,
+  type Repository,
+  type RepositoryAddress,
+  serverOfRepository,
+} from '../rules/forges/repository.ts';
 import { allowsHost, hostNotAllowed } from '../rules/pipelines/pipeline-settings.ts';
 import { GitlabTables } from '../state/tables.ts';
 import { readRefs, recordRefs } from './compare-refs.ts';
@@ -52,15 +57,18 @@ async function connect(
 ): Promise<ConnectedRepositoryView> {
   const { core, sealer, forges } = context;
   const { project, url, token, forge: givenForge, ca: givenCa, clusterUrl: givenUrl, settings } = request;
-  const known = await core.state.read('linearizable', (state) => findConnection(state, identity, request));
-  const clusterUrl = givenUrl ?? known?.clusterUrl;
+  const neighbours = await core.state.read('linearizable', (state) => connectionsToForge(state, identity, request));
+  const named = neighbours.find((one) => one.url.toLowerCase() === url.toLowerCase());
+  const clusterUrl = givenUrl ?? named?.clusterUrl;
   if (clusterUrl === undefined) throw new Rejection('invalidRequest', 'clusterUrl: is needed', { field: 'clusterUrl' });
   const { host } = new URL(url);
-  const ca = givenCa ?? known?.ca;
-  const forge = givenForge ?? known?.forge ?? (host === 'github.com' ? 'github' : 'gitea');
-  const address: RepositoryAddress = { forge, url: known?.url ?? url, ...(ca !== undefined && { ca }) };
+  const ca = givenCa ?? named?.ca;
+  const forge = givenForge ?? named?.forge ?? (host === 'github.com' ? 'github' : 'gitea');
+  const address: RepositoryAddress = { forge, url: named?.url ?? url, ...(ca !== undefined && { ca }) };
   const client = new ForgeClient(address, token);
-  const { default_branch: defaultBranch, html_url: ownUrl } = await checkToken(client, signal);
+  const { id: ownId, default_branch: defaultBranch, html_url: ownUrl } = await checkToken(client, signal);
+  // A renamed repository continues its connection, so that its pending statuses end.
+  const known = named ?? neighbours.find((one) => one.ownId === String(ownId));
   const refs = await readRefs(client, signal).catch(refuseToken);
   const isDefaultBranchProtected = await client.isProtected(defaultBranch, signal).catch(refuseToken);
 
@@ -75,6 +83,7 @@ async function connect(
     project,
     ...address,
     ownUrl: shorten(ownUrl),
+    ownId: String(ownId),
     host,
     sealed,
     clusterUrl,
@@ -100,15 +109,15 @@ async function connect(
 }
 
 /**
- * Returns the project's connection to a repository, if there is one. It makes the checks that must precede the first
+ * Returns the project's connections to the forge of a repository. It makes the checks that must precede the first
  * request to the forge. `apply` repeats them.
  * @throws Rejection `forbidden`, `needsUpgrade`
  */
-function findConnection(
+function connectionsToForge(
   state: ClusterState,
   identity: Identity,
   { project, url }: ConnectRequest,
-): Repository | undefined {
+): readonly Repository[] {
   const tooOld = refuseBelowLevel(FEATURES.repositories, state);
   if (tooOld !== null) throw toRejection(tooOld);
   if (!allowsIn(identity, 'secrets:write', project))
@@ -120,7 +129,8 @@ function findConnection(
   return repositories.by.project
     .of(project)
     .from()
-    .find((one) => one.url.toLowerCase() === url.toLowerCase());
+    .filter((one) => serverOfRepository(one).toLowerCase() === serverOfRepository({ url }).toLowerCase())
+    .toArray();
 }
 
 /**

@@ -6,7 +6,7 @@ import { parseJsonOrNull } from '../../../src/base/parse-json.ts';
 import type { CommitStatus, ShownStatus } from '../rules/forges/commit-statuses.ts';
 import { type PullRequest, pullRequestSchema } from '../rules/forges/pull-request.ts';
 import { type ListedRefs, listRefsRequest, parseListedRefs } from '../rules/forges/list-refs.ts';
-import { nameOfRepository, type RepositoryAddress } from '../rules/forges/repository.ts';
+import { nameOfRepository, type RepositoryAddress, serverOfRepository } from '../rules/forges/repository.ts';
 import { OutsideFailure, OutsideRequests } from './outside-requests.ts';
 
 /** The largest page that Gitea serves by default. */
@@ -14,6 +14,7 @@ const PAGE_SIZE = 50;
 const PAGES_MAX = 40;
 
 const repositorySchema = z.object({
+  id: z.number(),
   html_url: z.string(),
   default_branch: z.string(),
   permissions: z.object({ push: z.boolean().nullish() }).nullish(),
@@ -154,7 +155,7 @@ export class ForgeClient {
 }
 
 function apiUrlOf({ forge, url }: RepositoryAddress): string {
-  const server = url.split('/').slice(0, -2).join('/');
+  const server = serverOfRepository({ url });
   if (forge === 'gitea') return `${server}/api/v1`;
   return server === 'https://github.com' ? 'https://api.github.com' : `${server}/api/v3`;
 }

@@ -69,6 +69,7 @@ export const connectRepository = defineLogCommand({
     forge: oneOf(...FORGES),
     url: isName,
     ownUrl: optional(isName),
+    ownId: optional(isName),
     /** The host of `url`, with its port unless that is the default. */
     host: isName,
     ca: optional(textUpTo(LIMITS.identityKeysLength)),
@@ -89,6 +90,7 @@ export const connectRepository = defineLogCommand({
     const refusal =
       refuseLoginAsOwner(state, caller) ??
       refuseSecondConnection(state, given) ??
+      (known !== undefined && known.url !== given.url ? refuseEarlyRename(state, known) : null) ??
       refuseSettings(caller, given) ??
       (known === undefined ? refuseOverShare(state, 'repositories', [given.project, 1]) : null) ??
       allowHost(changes, caller, given.project, host);
@@ -130,6 +132,15 @@ function refuseSecondConnection(
       : isSame(other) || (other.project === project && nameOfRepository(other) === nameOfRepository({ url }));
   if (!repositories.values().some(conflicts)) return null;
   return refuse('conflict', `${nameOfRepository({ url })} is already connected: disconnect it first`, 'url');
+}
+
+/** Deployments are ordered by the URL of their repository, so one under the old name could follow a newer one. */
+function refuseEarlyRename(state: ClusterState, known: Repository): Refusal | null {
+  const { repositoryEvents, pipelines } = state.of(GitlabTables);
+  const isRunning = ({ stage }: RepositoryEvent): boolean =>
+    stage.kind === 'preparing' || (stage.kind === 'started' && pipelines.get(stage.pipeline)?.status === 'running');
+  if (!repositoryEvents.by.repository.of(known.id).from().some(isRunning)) return null;
+  return refuse('wrongState', `pipelines still run under the name ${nameOfRepository(known)}: wait, or cancel them`);
 }
 
 /** Refuses settings with which the caller could not submit the jobs. */

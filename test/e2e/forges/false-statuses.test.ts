@@ -43,6 +43,19 @@ describe(
       }
     });
 
+    it('gets its status after its repository was renamed and connected again', async () => {
+      const repo = await connectNew(cluster(), gitea, 'named', { check: CHECK });
+      const name = repo.name.replace('named', 'renamed');
+      await gitea.ask(`PATCH /repos/${repo.name}`, { name: 'renamed' });
+      const commit = repo.push('change', { result: 'fail' });
+      const token = await gitea.createToken('renamer');
+      const connected = await repo.quorate(['repo', 'connect', `${gitea.url}/${name}`, '--json'], `${token}\n`);
+      expect(connected.code, connected.stderr).toBe(0);
+      expect(JSON.parse(connected.stdout).repository).toMatchObject({ id: repo.id, name });
+      const status = async () => (await gitea.statusesOf(name, commit))['quorate'] === 'failure' || null;
+      await waitUntil('the failure', status, { timeoutMs: 120_000 });
+    });
+
     it('runs its pull request from before the connection once another branch gets it', async () => {
       const review = { script: 'false', only: ['merge_requests'] };
       const repo = await connectNew(cluster(), gitea, 'earlier', { build: { script: 'true' }, review });

@@ -34,6 +34,8 @@ export interface Repository extends RepositoryAddress {
   readonly project: string;
   /** The URL that the forge itself gives the repository. Unlike `url`, it does not depend on how the forge is reached. */
   readonly ownUrl?: string;
+  /** The id that the forge gives the repository, which stays if that is renamed or gets another owner. */
+  readonly ownId?: string;
   /** The `ForgeSecrets` as encrypted JSON, or null after the restore of a backup. */
   readonly sealed: string | null;
   /** The URL at which the forge and its users reach the cluster. */
@@ -112,6 +114,11 @@ export function hasMoved(known: RefPosition | undefined, current: RefPosition): 
 /** Returns the name of a repository at its forge: `OWNER/REPOSITORY`. */
 export function nameOfRepository({ url }: Pick<RepositoryAddress, 'url'>): string {
   return url.split('/').slice(-2).join('/');
+}
+
+/** Returns the URL of a repository's forge. */
+export function serverOfRepository({ url }: Pick<RepositoryAddress, 'url'>): string {
+  return url.split('/').slice(0, -2).join('/');
 }
 
 /** Returns the name under which `Repository.sealed` is encrypted. No real project begins with a space. */
