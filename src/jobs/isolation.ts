@@ -177,6 +177,17 @@ export function imagesOf({ image, services }: Isolated): readonly string[] {
   return all.map((one) => (typeof one === 'object' ? one?.name : one)).filter((name) => typeof name === 'string');
 }
 
+/** Returns the spec with other names for its image and for those of its services. */
+export function withImageNames<Spec extends Isolated>(spec: Spec, rename: (name: string) => string): Spec {
+  const { image, services } = spec;
+  return {
+    ...spec,
+    ...(image && { image: typeof image === 'string' ? rename(image) : { ...image, name: rename(image.name) } }),
+    // Malformed commands may have any value here.
+    ...(Array.isArray(services) && { services: services.map((one) => ({ ...one, image: rename(one?.image) })) }),
+  };
+}
+
 /** Returns the host names that the spec gives to a service. */
 export function aliasesOf({ alias, aliases = [] }: Pick<ServiceSpec, 'alias' | 'aliases'>): readonly string[] {
   return alias === undefined ? aliases : [alias, ...aliases];

@@ -121,7 +121,7 @@ export class EventIntake {
       previousStatus: previous?.stage.kind === 'started' ? pipelines.get(previous.stage.pipeline)?.status : undefined,
       beforePrevious: previous && this.#pipelineBefore(previous),
       isSourceOfRequest: isSourceOfRequest(replica.state, event),
-      hasFailed: seen !== null && this.#hasFailedJob(seen.position.commit),
+      isInDoubt: seen !== null && this.#isInDoubt(event.ref, seen.position.commit),
       isRepeated: ofCommit.some(({ id, ref }) => id !== event.id && ref === event.ref),
     });
     if (judgement.kind === 'end') {
@@ -136,11 +136,14 @@ export class EventIntake {
     if (untested.some(({ commit }) => commit === seen.position.commit)) this.#pollAt = -Infinity;
   }
 
-  #hasFailedJob(commit: string): boolean {
+  /** Whether a job has failed for a commit, or the ref has had a pipeline there that has not passed. */
+  #isInDoubt(ref: string, commit: string): boolean {
     const { repositoryEvents, pipelines } = this.#tables;
     const events = repositoryEvents.by.commit.of(commitKey({ repository: this.#id, commit })).from();
-    const ofCommit = events.map(({ stage }) => (stage.kind === 'started' ? pipelines.get(stage.pipeline) : undefined));
-    return ofCommit.some((pipeline) => pipeline !== undefined && hasFailedJob(pipeline));
+    return events.some((event) => {
+      const pipeline = event.stage.kind === 'started' ? pipelines.get(event.stage.pipeline) : undefined;
+      return pipeline !== undefined && (hasFailedJob(pipeline) || (event.ref === ref && pipeline.status !== 'success'));
+    });
   }
 
   /** Returns the last pipeline that the forge has started for the same ref before this event. */

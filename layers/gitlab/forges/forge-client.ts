@@ -55,6 +55,13 @@ export class ForgeClient {
     return this.#read('', repositorySchema, signal);
   }
 
+  /** Checks that the name still stands for the repository that was connected. After a rename, anyone can take it. */
+  async expectSameRepository(signal: AbortSignal): Promise<void> {
+    const { ownId } = this.#address;
+    if (ownId === undefined || String((await this.describe(signal)).id) === ownId) return;
+    throw new OutsideFailure('another repository has taken its name: connect it again under its present name');
+  }
+
   /** Returns the refs whose names begin with one of the prefixes. */
   async listRefs(prefixes: readonly string[], signal: AbortSignal): Promise<ListedRefs> {
     const headers = { 'content-type': 'application/x-git-upload-pack-request', 'git-protocol': 'version=2' };
@@ -62,6 +69,7 @@ export class ForgeClient {
     const body = await this.#requests.call(this.#gitUrl('git-upload-pack'), this.#forGit(request));
     const refs = parseListedRefs(body);
     if (refs === null) throw new OutsideFailure('the answer of the forge is no list of refs in version 2 of git');
+    await this.expectSameRepository(signal);
     return refs;
   }
 

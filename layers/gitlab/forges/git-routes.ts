@@ -69,7 +69,9 @@ async function forward(
   );
   try {
     const sent = { headers, signal: request.signal(), ...(body && { method: 'POST' as const, body }) };
-    const answer = await forges.clientOf(repository).forwardFetch(path, sent);
+    const client = forges.clientOf(repository);
+    if (body === undefined) await client.expectSameRepository(sent.signal);
+    const answer = await client.forwardFetch(path, sent);
     if (answer.status !== 200) throw failureOf(answer);
     const type =
       answer.headers['content-type']?.match(/^application\/x-git-[a-z-]+/)?.[0] ?? 'application/octet-stream';

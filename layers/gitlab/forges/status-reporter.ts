@@ -103,6 +103,7 @@ export class StatusReporter {
         event,
         pipeline: event.stage.kind === 'started' ? pipelines.get(event.stage.pipeline) : undefined,
         isCurrent,
+        sourceRef: head?.branches?.source ? `refs/heads/${head.branches.source}` : undefined,
         isRefGone: head === undefined && event.stage.kind !== 'received',
         awaitsPullRequest:
           hasUntestedRef || (isCurrent && repositoryHeads.by.pullRequests.of(this.#id).from().some(isBehind)),

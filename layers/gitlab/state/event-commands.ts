@@ -21,6 +21,7 @@ import { unreachable } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { isRefusal, type Refusal, refuse, refuseOver } from '../../../src/base/refusal.ts';
 import { shorten } from '../../../src/base/text.ts';
+import type { Job } from '../../../src/jobs/job.ts';
 import { REF_TRUSTS } from '../../../src/jobs/ref-trust.ts';
 import {
   type Caller,
@@ -130,14 +131,19 @@ function isMaintainer({ state, now }: ChangeSet, caller: Caller, project: string
   if (caller.kind !== 'job') return mayIn(caller, 'secrets:write', project);
   if (caller.access?.state !== 'granted') return false;
   const { submitter } = caller.access;
-  const { schedule, plan, submittedBy } = caller.job;
-  const ofSchedule = schedule && state.schedules.find({ name: schedule.name, project: plan.project })?.owner;
-  const author = ofSchedule ?? (submittedBy === submitter.id ? submitter : null);
+  const author = authorOf(state, caller.job, submitter);
   const may = (principal: Principal): boolean => {
     const found = identify(state, principal, now.at);
     return !isRefusal(found) && mayIn(found, 'secrets:write', project);
   };
   return author !== null && may(author) && may(submitter);
+}
+
+/** Returns who has written a job, or null if that is no longer known. */
+function authorOf({ schedules }: ClusterState, job: Job, submitter: Principal): Principal | null {
+  if (job.schedule === undefined) return job.submittedBy === submitter.id ? submitter : null;
+  const schedule = schedules.find({ name: job.schedule.name, project: job.plan.project });
+  return schedule !== undefined && schedule.changedAt <= job.submittedAt ? schedule.owner : null;
 }
 
 function addEvent(changes: ChangeSet, id: string, event: NewEvent): CommandResult {

@@ -3,9 +3,12 @@ import type { GroupId } from '../../../src/base/ids.ts';
 import { type LostContent } from '../../../src/content/cas/lost-content.ts';
 import { cancelWithChildren, recordsWithLostContent } from '../../../src/state/layer.ts';
 import type { ChangeSet, RestoreReport } from '../../../src/state/index.ts';
+import { parseRef } from '../rules/forges/repository.ts';
+import { isOfForge } from '../rules/forges/repository-event.ts';
 import { isFinished } from '../rules/pipelines/pipeline.ts';
 import { forgetGitlabJob } from './connection-commands.ts';
 import { putPipeline } from './pipelines.ts';
+import { putEvent } from './repository-events.ts';
 import { GitlabTables } from './tables.ts';
 
 /**
@@ -16,6 +19,7 @@ export function detach(changes: ChangeSet, mode: 'continue' | 'stop'): RestoreRe
   const { repositories, notifyTargets } = changes.state.of(GitlabTables);
   for (const [id, repository] of repositories) changes.put(repositories, id, { ...repository, isRestored: true });
   cancelEventPipelines(changes);
+  failOutdatedEvents(changes);
   if (mode === 'continue') return { fields: { gitlabConnections: [] }, lines: [] };
   const names = disconnectGitlab(changes);
   const lines = names.map((name) => `quorate gitlab connect --name ${name} --url URL --token TOKEN …`);
@@ -44,6 +48,17 @@ function cancelEventPipelines(changes: ChangeSet): void {
   for (const { id, event } of pipelines.by.status.of('running').from().toArray()) {
     const group = event === undefined ? undefined : changes.state.groups.get(id);
     if (group !== undefined) changes.cancelGroup(group, 'the restore of a backup, because its commit may be outdated');
+  }
+}
+
+/** Ends the events that would become such pipelines. The leader still asks the forge about those of branches. */
+function failOutdatedEvents(changes: ChangeSet): void {
+  const reason = 'a backup was restored, and it may have run since';
+  for (const event of changes.state.of(GitlabTables).repositoryEvents.values().toArray()) {
+    const mayBeOld = !isOfForge(event) || parseRef(event.ref ?? '').kind === 'tag';
+    if (event.stage.kind !== 'preparing' && !(event.stage.kind === 'received' && mayBeOld)) continue;
+    putEvent(changes, { ...event, stage: { kind: 'failed', reason } });
+    if (event.job !== undefined) cancelWithChildren(changes, event.job, 'the restore of a backup');
   }
 }
 

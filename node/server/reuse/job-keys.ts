@@ -26,7 +26,7 @@ export interface JobKeysDependencies {
 }
 
 const LOST_PROTECTION =
-  'it descends from a job of a protected ref, but a job between them lacks `access: project`, so it is not protected';
+  'it works for a job of a protected ref, but is not protected: its pipeline has another ref, or a job lacks `access: project`';
 
 /** Computes the keys of jobs whose dependencies have ended. */
 export class JobKeys {
@@ -63,11 +63,17 @@ export class JobKeys {
   /** Whether a job works for a protected ref, but would get the results of unprotected ones. */
   async #hasLostProtection(job: Job): Promise<boolean> {
     if (job.hasProtectedResults) return false;
-    let above: Job | null = job;
-    while (above !== null && above.inCi !== true && above.plan.parent !== null)
-      above = await this.#dependencies.jobs.find(above.plan.parent);
-    // An ancestor that is no longer kept may have been protected.
-    return above === null || (above !== job && isOfProtectedRef(above.spec) && !hasLocalChanges(above.spec));
+    const { jobs, replica } = this.#dependencies;
+    for (let { plan } = job; ;) {
+      const starter = plan.group === null ? undefined : replica.state.groups.get(plan.group)?.rights?.job;
+      if (starter?.ofProtectedRef && !starter.hasLocalChanges) return true;
+      const id = plan.parent ?? plan.awaitedBy;
+      const above = id === undefined ? null : await jobs.find(id);
+      // A parent that is no longer kept may have been protected.
+      if (above === null) return plan.parent !== null;
+      if (isOfProtectedRef(above.spec) && !hasLocalChanges(above.spec)) return true;
+      plan = above.plan;
+    }
   }
 
   #fingerprint(project: string, name: string): string {

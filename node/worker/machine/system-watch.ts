@@ -9,8 +9,6 @@ import type { RunnerConfig } from './machine.ts';
 const PACKAGE_PATHS = [
   '/etc/os-release',
   '/etc/alternatives',
-  '/usr/bin',
-  '/usr/sbin',
   '/usr/lib',
   '/var/lib/dpkg/status',
   '/var/lib/rpm/rpmdb.sqlite',
@@ -33,8 +31,8 @@ const SETTING_PATHS = [
   '/etc/npmrc',
   '/etc/maven/settings.xml',
 ];
-/** The folders in which programs are installed without a package manager. */
-const LOCAL_FOLDERS = ['/usr/local', '/opt'];
+/** The folders in which programs are installed or overwritten without a package manager. */
+const LOCAL_FOLDERS = ['/usr/bin', '/usr/sbin', '/usr/local', '/opt'];
 /**
  * How much is watched below each of these folders and of the sandbox paths. `programFolders` adds to `folders`.
  * `otherFiles` are examined outside of the folders for programs.

@@ -1,7 +1,9 @@
-import { imagesOf } from '../../jobs/isolation.ts';
+import { imagesOf, withImageNames } from '../../jobs/isolation.ts';
 import type { Job, LiveJob } from '../../jobs/job.ts';
-import { resultKeyOf, systemAt } from '../../jobs/reusable-job.ts';
+import { dependsOnMachine, resultKeyOf, systemAt } from '../../jobs/reusable-job.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
+import { couldRun } from '../../matching/feasibility.ts';
+import { someRunnerCouldRun } from '../admission/planning.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { type ClusterState, isLive } from '../tables/state.ts';
 import { tainted } from './result-keys.ts';
@@ -16,14 +18,7 @@ export function withImagesOfParent(parent: Job, child: JobSpec): JobSpec {
   const pinned = resultKeyOf(parent)?.facts.images;
   if (pinned === undefined || imagesOf(child).length === 0) return child;
   const ofParent = imagesOf(parent.spec);
-  const pin = (name: string): string => pinned[ofParent.indexOf(name)] ?? name;
-  const { image, services } = child;
-  return {
-    ...child,
-    ...(image && { image: typeof image === 'string' ? pin(image) : { ...image, name: pin(image.name) } }),
-    // Malformed commands may have any value here.
-    ...(Array.isArray(services) && { services: services.map((one) => ({ ...one, image: pin(one?.image) })) }),
-  };
+  return withImageNames(child, (name) => pinned[ofParent.indexOf(name)] ?? name);
 }
 
 /** Taints the ancestors whose keys do not cover a job. Call this when the job is submitted, and when it is assigned. */
@@ -50,7 +45,14 @@ function coversChild(state: ClusterState, parent: Job, child: Job): boolean {
   // A child's own hit could be older than the parent allows.
   if (spec.reuse !== undefined || imagesOf(spec).some((name) => !name.includes('@'))) return false;
   if (spec.helper !== undefined && parent.spec.reuse?.system === undefined) return false;
-  return !isLive(child) || (isLive(parent) && hasSystemOfParent(state, parent, child));
+  if (!isLive(child)) return true;
+  // A hit needs only a machine for the parent, and those to which the child is confined may have changed by then.
+  const isConfined = someRunnerCouldRun(state, parent.plan, (runner) => !couldRun(runner, child.plan));
+  return isLive(parent) && hasSystemOfParent(state, parent, child) && (!isConfined || seesNoSystem(parent, child));
+}
+
+function seesNoSystem(parent: Job, { spec }: Job): boolean {
+  return !dependsOnMachine({ ...spec, reuse: { ...parent.spec.reuse } });
 }
 
 /** Whether all that a child sees of its machine is a part of the system under which its parent's result is stored. */

@@ -162,6 +162,60 @@ describe(
       expect(await stateOf(job)).toBe('failed');
       expect((await repo.quorate(['job', 'retry', job])).code).toBe(0);
       expect(await stateOf(job)).toBe('failed');
+
+      const fired = await idOf(submitter.quorate(['schedule', 'trigger', 'foreign']));
+      expect(await stateOf(fired)).toBe('failed');
+      await repo.quorate(['schedule', 'delete', 'foreign']);
+      await repo.quorate(['schedule', 'create', 'foreign', '--cron', '0 2 1 1 *', '--', 'true']);
+      expect((await repo.quorate(['job', 'retry', fired])).code).toBe(0);
+      expect(await stateOf(fired)).toBe('failed');
+
+      await repo.quorate(['pipeline', 'settings', '--protected-by', 'forge']);
+      const open = await idOf(repo.quorate(['submit', '--cpu', '0', '--access', 'project', '--', 'sleep', '600']));
+      expect((await submitter.quorate(['exec', open, '--', 'true'])).stderr).toContain('may act for a maintainer');
+      await repo.client.jobs.cancel(open);
+    });
+
+    it('runs no commit of another repository that has taken its name', async () => {
+      const repo = await connectNew(cluster(), gitea, 'taken', { check: CHECK });
+      await gitea.ask(`PATCH /repos/${repo.name}`, { name: 'moved' });
+      await gitea.ask('POST /user/repos', { name: 'taken', default_branch: 'main' });
+      repo.push('main', { other: '' });
+      await repo.client.call('POST /v1/repositories/:id/events', {
+        params: { id: repo.id },
+        body: { id: crypto.randomUUID(), ref: 'refs/heads/main' },
+      });
+      await waitUntil('the problem', async () => {
+        const { stdout } = await repo.quorate(['repo', 'list']);
+        return stdout.includes('another repository has taken its name') || null;
+      });
+      expect((await repo.client.pipelines.list({})).items).toEqual([]);
+    });
+
+    it('runs the jobs that only the changes of earlier pushes would exclude, also in a child', async () => {
+      const job = { script: 'grep pass result', except: { changes: ['*.md'] } };
+      const ruled = { script: 'grep pass result', rules: [{ changes: ['*.md'], when: 'never' }, { when: 'always' }] };
+      const kid = { trigger: { include: 'child.yml', strategy: 'depend' } };
+      const repo = await connectNew(cluster(), gitea, 'excepted', { job, ruled, kid });
+      const child = JSON.stringify({ lint: { script: 'true' }, ruled });
+      const commit = repo.push('main', { result: 'fail', 'child.yml': child });
+      expect(await repo.verdictOf(commit)).toBe('failure');
+      for (const name of ['job', 'ruled', 'kid'])
+        expect(await repo.verdictOf(commit, `quorate / ${name} (push)`)).toBe('failure');
+    });
+
+    it('runs all jobs again if its branch returns to it while its first pipeline runs', async () => {
+      const slow = { script: 'grep pass result || { test "$CI_COMMIT_PASSED_SHA" = $NONE || sleep 600; false; }' };
+      const check = { ...slow, variables: { NONE: '0'.repeat(40) }, rules: [{ changes: ['source'] }] };
+      const repo = await connectNew(cluster(), gitea, 'returned', { check, lint: { script: 'true' } });
+      expect(await repo.verdictOf(repo.push('main', { source: '1' }))).toBe('success');
+      const commit = repo.push('main', { source: '2', result: 'fail' });
+      expect(await repo.verdictOf(commit, 'quorate / lint (push)')).toBe('success');
+      expect(await repo.verdictOf(repo.push('main', { result: 'pass' }))).toBe('success');
+      repo.copy.git('push', '--force', 'origin', `${commit}:refs/heads/main`);
+      expect(await repo.verdictOf(commit)).toBe('failure');
+      for (const { id } of (await repo.client.pipelines.list({ status: 'running' })).items)
+        await repo.client.groups.cancel(id);
     });
 
     it('has only one connection, however its forge is named', async () => {

@@ -573,6 +573,39 @@ describe('reuse', needs('sandboxes'), () => {
     expect(await log()).not.toContain('reused from');
   });
 
+  it('gives no result of a branch to the pipeline that a protected job starts', async () => {
+    const { pipeline } = await team();
+    const always = { workflow: { rules: [{ when: 'always' }] } };
+    const { path, commit, git } = await projectFolder({
+      '.gitlab-ci.yml': JSON.stringify({ outer: { script: 'quorate pipeline run --cpu 0.1 --file inner.yml' } }),
+      'inner.yml': JSON.stringify({ ...always, inner: { variables: { QUORATE_INPUTS: 'a' }, script: 'true' } }),
+      a: '1',
+    });
+    const log = async () =>
+      cluster()
+        .node(0)
+        .api.logs((await pipeline(path)).jobs[0]!.id!);
+    commit();
+    git('switch', '--create', 'topic');
+    await log();
+    expect(await log()).toContain('reused from');
+    git('switch', 'main');
+    expect(await log()).not.toContain('reused from');
+  });
+
+  it.each([false, true])('lets a job repeat a batch under its key (local changes: %s)', async (isChanged) => {
+    const { pipeline } = await team();
+    const line = JSON.stringify({ command: ['true'], access: 'project', resources: { cpu: 0 } });
+    const script = Array(2).fill(`echo '${line}' | quorate batch --idempotency-key k -`);
+    const { path, commit, write } = await projectFolder({
+      '.gitlab-ci.yml': JSON.stringify({ job: { script } }),
+      a: '1',
+    });
+    commit();
+    if (isChanged) write({ a: '2' });
+    await pipeline(path);
+  });
+
   it('marks the pipeline that a job with local changes starts', async () => {
     const { pipeline, client, project } = await team();
     const { path, commit, write } = await projectFolder({

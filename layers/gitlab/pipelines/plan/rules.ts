@@ -25,7 +25,7 @@ export interface Inclusion {
 
 type Clause = (typeof CLAUSES)[number];
 
-type Sources = Pick<PlanRequest, 'repository' | 'others' | 'changes' | 'onUnknownValue'>;
+type Sources = Pick<PlanRequest, 'repository' | 'others' | 'changes' | 'ownChanges' | 'onUnknownValue'>;
 
 const MAX_EXPLAINED_RULES = 5;
 
@@ -35,7 +35,37 @@ const CLAUSES = ['if', 'changes', 'exists'] as const;
  * Decides by the first rule that matches whether a job or pipeline is created.
  * @param path the path of the list of rules
  */
-export async function decideByRules(
+export function decideByRules(
+  context: RuleContext,
+  rules: readonly Rule[],
+  path: KeyPath,
+  variables: Variables,
+): Promise<InclusionDecision> {
+  return strictestDecision(context, (one) => decideByFirstMatch(one, rules, path, variables));
+}
+
+/**
+ * Decides with the changes of the event itself, as GitLab does, unless those that earlier pushes have left untested make
+ * the job count for more.
+ */
+export async function strictestDecision<Context extends RuleContext>(
+  context: Context,
+  decide: (context: Context) => Promise<InclusionDecision>,
+): Promise<InclusionDecision> {
+  const { ofOwnChanges } = context.conditions;
+  const withEarlier = await decide(context);
+  if (ofOwnChanges === null) return withEarlier;
+  const own = await decide({ ...context, conditions: ofOwnChanges });
+  return weightOf(withEarlier) > weightOf(own) ? withEarlier : own;
+}
+
+function weightOf(decision: InclusionDecision): number {
+  if (decision.kind === 'excluded') return 0;
+  if (decision.rule.when === 'manual') return 1;
+  return decision.rule.allow_failure ? 2 : 3;
+}
+
+async function decideByFirstMatch(
   { config, conditions, findings }: RuleContext,
   rules: readonly Rule[],
   path: KeyPath,
@@ -73,6 +103,7 @@ export async function allowsInclude(
   rules: readonly Rule[],
   variables: Variables,
 ): Promise<boolean> {
+  if (conditions.ofOwnChanges !== null && (await allowsInclude(conditions.ofOwnChanges, rules, variables))) return true;
   for (const rule of rules) {
     if ((await conditions.unmetClause(rule, variables)) === null) return rule.when !== 'never';
   }
@@ -94,6 +125,8 @@ function quoteClause(rule: Rule, clause: Clause): string {
 
 /** Evaluates the conditions of rules for one event. Many jobs share their rules, so the results are cached. */
 export class Conditions {
+  /** The conditions for `PlanRequest.ownChanges`, or null if the event has none. */
+  readonly ofOwnChanges: Conditions | null;
   readonly #sources: Sources;
   readonly #expressions = new Map<string, Expression>();
   readonly #changes = new Map<string | null, Promise<readonly string[] | null>>();
@@ -101,6 +134,11 @@ export class Conditions {
 
   constructor(sources: Sources) {
     this.#sources = sources;
+    const { ownChanges, ...others } = sources;
+    this.ofOwnChanges =
+      ownChanges === undefined
+        ? null
+        : new Conditions({ ...others, changes: (ref) => (ref === null ? ownChanges() : sources.changes(ref)) });
   }
 
   /**

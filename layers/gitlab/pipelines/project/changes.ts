@@ -1,6 +1,7 @@
 // This module finds what a push or a merge request has changed, and the commits that it is compared with.
 import { gitPaths } from '../../../../node/client/git.ts';
 import type { VariableValues } from '../../rules/job/variables.ts';
+import type { PlanRequest } from '../plan/plan.ts';
 import { type Checkout, SHALLOW_ADVICE } from './checkout.ts';
 
 /** GitLab's value for a commit that does not exist, such as the one before a new branch. */
@@ -56,6 +57,14 @@ export async function changesOf(checkout: Checkout, request: ChangesRequest): Pr
   if (parent !== null) return checkout.changesSince(parent);
   if (await checkout.isShallow()) warn(await missingBase(checkout, 'the previous commit'));
   return null;
+}
+
+/** Returns a function for what only this push has changed, if `changesOf` also has the changes of earlier ones. */
+export function ownChangesOf(checkout: Checkout, request: ChangesRequest): PlanRequest['ownChanges'] {
+  const { CI_COMMIT_PASSED_SHA: passed, ...described } = request.described;
+  if (!passed || passed === described['CI_COMMIT_BEFORE_SHA']) return undefined;
+  let changes: ReturnType<typeof changesOf> | undefined;
+  return () => (changes ??= changesOf(checkout, { ...request, described }));
 }
 
 async function differenceToBase(

@@ -8,7 +8,7 @@ import type { PlanRequest } from '../plan/plan.ts';
 import { variableOfSecret } from '../variables/private-variables.ts';
 import type { ProjectVariable, VariablesFile } from '../variables/project-variables.ts';
 import { withRegistry } from '../variables/registry-variables.ts';
-import { changesOf } from './changes.ts';
+import { changesOf, ownChangesOf } from './changes.ts';
 import { Checkout, CONFIG_FILE, findProject } from './checkout.ts';
 import { asksToSkip, eventVariables, EVENT_VARIABLE } from './event-variables.ts';
 import { findLocalChanges, type LocalChanges } from './local-changes.ts';
@@ -119,6 +119,7 @@ export async function openProject(settings: OpenProjectOptions, env: NodeJS.Proc
       ref === null
         ? (changes ??= changesOf(checkout, { event, described, paths: changed, warn }))
         : (changed ?? checkout.changesSince(ref)),
+    ownChanges: ownChangesOf(checkout, { event, described, paths: changed, warn }),
   };
   const hasPrivate = ofFiles.some((variable) => variable.private || withheld.includes(variable));
   const owned = cleanup.move();

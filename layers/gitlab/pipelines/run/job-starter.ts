@@ -29,7 +29,7 @@ import {
   triggerSpec,
 } from './job-spec.ts';
 import { allJobs, allPipelines, fullName, type PipelineJobState, type PipelineState } from './pipeline-state.ts';
-import { type RunRecord, storeRecord } from './record.ts';
+import { recordedOwnChanges, type RunRecord, storeRecord } from './record.ts';
 import type { LocalSources } from './recorded-sources.ts';
 import type { StoredRun } from './stored-run.ts';
 
@@ -203,6 +203,7 @@ export class JobStarter {
       known: this.#local.variables,
       onUnknownValue: this.#local.onUnknownValue,
       changes: async (ref) => (ref === null ? record.changes : this.#local.changesSince(ref)),
+      ownChanges: recordedOwnChanges(record),
       readArtifact(job, path) {
         const view = jobs.get(job)?.view ?? null;
         return readGeneratedConfig(client, view, path).catch(throwIfArtifactsGone(view));

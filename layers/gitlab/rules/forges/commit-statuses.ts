@@ -59,6 +59,8 @@ export interface EventFacts {
   readonly isCurrent: boolean;
   /** Whether the event's ref is deleted or closed. */
   readonly isRefGone: boolean;
+  /** For an open pull request of the repository itself, the ref of its branch. */
+  readonly sourceRef?: string | undefined;
   /** Whether an open pull request has the commit, and the cluster has not yet made an event of that. */
   readonly awaitsPullRequest: boolean;
 }
@@ -194,13 +196,13 @@ function isExcused(facts: EventFacts, all: readonly EventFacts[]): boolean {
   return others.some((other) => other.isCurrent || isOfPush(other.event) === isOfPush(event));
 }
 
-/** Whether a success must not count, because it would make an open pull request without jobs look tested. */
+/** Whether a success must not count, because it would make the open pull request of another ref look tested. */
 function hidesUntestedRequest(facts: EventFacts, all: readonly EventFacts[], now: Timestamp): boolean {
-  const isOfBranch = isOfPush(facts.event) && !isOfTag(facts.event);
-  if (isOfBranch || verdictOf(facts, now).state !== 'success') return false;
-  return all.some(
-    (other) => other.isCurrent && !isOfPush(other.event) && verdictOf(other, now).weight === WEIGHTS.withoutJobs,
-  );
+  const hasJobs = (one: EventFacts): boolean => verdictOf(one, now).weight !== WEIGHTS.withoutJobs;
+  const isUntested = (request: EventFacts): boolean =>
+    !hasJobs(request) && !all.some((other) => other.event.ref === request.sourceRef && hasJobs(other));
+  if (verdictOf(facts, now).state !== 'success') return false;
+  return all.some((other) => other.isCurrent && !isOfPush(other.event) && isUntested(other));
 }
 
 function isOfTag({ ref }: RepositoryEvent): boolean {

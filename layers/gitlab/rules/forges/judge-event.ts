@@ -19,8 +19,8 @@ export interface RefFacts {
   readonly beforePrevious?: Pick<Pipeline, 'commit' | 'status'> | undefined;
   /** Whether the ref is the branch of an open pull request, which needs its jobs. */
   readonly isSourceOfRequest?: boolean;
-  /** Whether a job has already failed for the commit. `rules:changes` must then not leave it out. */
-  readonly hasFailed?: boolean;
+  /** Whether a job has failed for the commit, or has not ended. `rules:changes` must then not leave it out. */
+  readonly isInDoubt?: boolean;
   /** Whether an earlier event has the same ref and commit. */
   readonly isRepeated: boolean;
 }
@@ -53,7 +53,7 @@ export function judgeEvent(event: EventWithRef, facts: RefFacts): Judgement {
     const reason = `the ${name} has not changed since the cluster has recorded it`;
     return { kind: 'end', stage: { kind: 'ignored', reason }, isRefGone: false };
   }
-  return { kind: 'accept', before: facts.hasFailed === true ? null : baseOf(current, facts) };
+  return { kind: 'accept', before: facts.isInDoubt === true ? null : baseOf(current, facts) };
 }
 
 /**

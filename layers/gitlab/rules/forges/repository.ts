@@ -25,6 +25,8 @@ export interface RepositoryAddress {
   readonly url: string;
   /** The certificates that verify the forge, in PEM. By default, those of the system are used. */
   readonly ca?: string;
+  /** The id that the forge gives the repository, which stays if that is renamed or gets another owner. */
+  readonly ownId?: string;
 }
 
 /** A repository of a forge whose changes start pipelines. */
@@ -34,8 +36,6 @@ export interface Repository extends RepositoryAddress {
   readonly project: string;
   /** The URL that the forge itself gives the repository. Unlike `url`, it does not depend on how the forge is reached. */
   readonly ownUrl?: string;
-  /** The id that the forge gives the repository, which stays if that is renamed or gets another owner. */
-  readonly ownId?: string;
   /** The `ForgeSecrets` as encrypted JSON, or null after the restore of a backup. */
   readonly sealed: string | null;
   /** The URL at which the forge and its users reach the cluster. */

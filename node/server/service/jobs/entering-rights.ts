@@ -43,10 +43,16 @@ function expectWithinLimits(identity: Identity, { limits, plan, spec }: Job): vo
 }
 
 /**
- * Checks that only a maintainer enters a job that has the protected variables, caches or results of its project.
+ * Checks that only a maintainer enters a job that has the protected variables, caches or results of its project, or
+ * that acts for another user, who may give variables to the pipeline of a protected ref.
  * @throws Rejection `forbidden`
  */
-function expectMayUseVariables(identity: Identity, { spec, plan, trust }: Job): void {
-  if ((trust !== 'protected' && !isOfProtectedRef(spec)) || allowsIn(identity, 'secrets:write', plan.project)) return;
-  throw new Rejection('forbidden', 'this job belongs to a protected ref, so entering it needs the role maintainer');
+function expectMayUseVariables(identity: Identity, job: Job): void {
+  const { spec, plan, trust, inCi, submittedBy, schedule, revivals } = job;
+  if (allowsIn(identity, 'secrets:write', plan.project)) return;
+  if (trust === 'protected' || isOfProtectedRef(spec))
+    throw new Rejection('forbidden', 'this job belongs to a protected ref, so entering it needs the role maintainer');
+  const isOwn = submittedBy === identity.principal.id && schedule === undefined && revivals === undefined;
+  if (spec.access === 'project' && inCi !== true && !isOwn)
+    throw new Rejection('forbidden', 'this job may act for a maintainer, so entering it needs that role');
 }

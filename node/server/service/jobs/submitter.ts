@@ -3,8 +3,11 @@ import type { Identity } from '../../../../src/access/auth.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { batchBase, type JobId } from '../../../../src/base/ids.ts';
 import { isRefusal, type Refusal, refuse } from '../../../../src/base/refusal.ts';
+import { PROTECTED_LABEL } from '../../../../src/jobs/caches.ts';
+import { imagesOf, withImageNames } from '../../../../src/jobs/isolation.ts';
 import type { Job, Placement } from '../../../../src/jobs/job.ts';
 import { planOf } from '../../../../src/jobs/plan.ts';
+import { LOCAL_CHANGES_LABEL } from '../../../../src/jobs/ref-trust.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { withDefaultProject } from '../../../../src/projects/project-names.ts';
 import { type LoadOf, placeOne } from '../../../../src/scheduling/index.ts';
@@ -224,7 +227,8 @@ function toSubmitResult(result: CommandResult, { id }: NewJob): SubmitResult {
 
 /**
  * Whether a job was created from the spec that was sent. The cluster adds the isolation if the spec has none, and for a
- * token that is limited to projects also the project, the priority and the pools.
+ * token that is limited to projects also the project, the priority and the pools. A child may get the labels of its
+ * parent's ref, and the digests of its images.
  */
 function isSameSubmission(job: Job, sent: JobSpec): boolean {
   const { limits } = job;
@@ -236,5 +240,13 @@ function isSameSubmission(job: Job, sent: JobSpec): boolean {
     ...((isLimited ? sent.project : project) !== undefined && { project }),
     ...((isLimited ? sent.priority : priority) !== undefined && { priority }),
   };
-  return isDeepStrictEqual({ ...stored, ...chosen }, withoutPoolConstraint({ ...job, spec: sent }));
+  const asSent = withoutPoolConstraint({ ...job, spec: sent });
+  const images = imagesOf(stored);
+  const hasImages = imagesOf(sent).every((name, at) => images[at] === name || images[at]?.startsWith(`${name}@`));
+  return hasImages && isDeepStrictEqual(withoutInherited({ ...stored, ...chosen }), withoutInherited(asSent));
+}
+
+function withoutInherited({ labels = {}, ...spec }: JobSpec): JobSpec {
+  const { [PROTECTED_LABEL]: _protected, [LOCAL_CHANGES_LABEL]: _changed, ...own } = labels;
+  return { ...withImageNames(spec, () => ''), labels: own };
 }

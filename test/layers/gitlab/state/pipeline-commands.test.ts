@@ -478,3 +478,32 @@ it('a restore cancels the running pipelines of connected repositories, and no ot
   expect(pipelines.get(groupId(1))?.status).toBe('running');
   expect(pipelines.get(groupId(2))?.status).toBe('canceled');
 });
+
+it('a restore ends the events that could deploy an old commit', () => {
+  const replica = withPipeline();
+  replica.system({ kind: 'raiseLevel', level: 6 });
+  const { repositoryEvents } = replica.state.of(GitlabTables);
+  const events = [
+    ['refs/heads/main', 'delivery', 'received'],
+    ['refs/heads/main', 'delivery', 'preparing'],
+    ['refs/heads/main', 'web', 'received'],
+    ['refs/tags/v1', 'poll', 'received'],
+  ].map(([ref, cause, kind], at) => ({
+    id: `e${at}`,
+    repository: 'r',
+    project: 'a',
+    ref,
+    cause,
+    commit: null,
+    stage: { kind },
+    createdAt: at,
+  }));
+  for (const event of events) repositoryEvents.set(event.id, event as never);
+  detach(new ChangeSet(replica.state, { at: 0, index: replica.index }), 'continue');
+  expect(events.map(({ id }) => repositoryEvents.get(id)?.stage.kind)).toEqual([
+    'received',
+    'failed',
+    'failed',
+    'failed',
+  ]);
+});

@@ -18,6 +18,7 @@ function ended(ref: string, stage: EventStage): EventFacts {
     event: { id: 'e', repository: 'r', ref, stage, createdAt: 0 } as RepositoryEvent,
     pipeline: undefined,
     isCurrent: true,
+    sourceRef: ref === REQUEST ? BRANCH : undefined,
     isRefGone: false,
     awaitsPullRequest: false,
   };
@@ -38,6 +39,11 @@ describe('the status of a commit', () => {
     ['a failure beside a success', [ran(BRANCH, 'failed'), ran(REQUEST, 'success')], 'failure'],
     ['a success beside a running pipeline', [ran(BRANCH, 'success'), ran(REQUEST, 'running')], 'pending'],
     ['a tested push whose pull request has no jobs', [ran(BRANCH, 'success'), withoutJobs(REQUEST)], 'success'],
+    [
+      'a pull request without jobs beside another branch',
+      [ran('refs/heads/preview', 'success'), withoutJobs(REQUEST)],
+      'error',
+    ],
     ['a pull request without any job', [withoutJobs(BRANCH), withoutJobs(REQUEST)], 'error'],
     ['a pipeline of manual jobs', [ran(REQUEST, 'success', { counts: { manual: 1 } })], 'error'],
     ['a stuck pipeline', [ran(BRANCH, 'running', { problem: 'the token has expired' })], 'error'],

@@ -67,5 +67,5 @@ it('starts an old commit of a branch only for its pull request', () => {
 it('counts all files as changed for a commit that has already failed', () => {
   const facts = { previous: {} as RepositoryEvent, previousStatus: 'success' } as const;
   expect(judge(1, facts)).toMatchObject({ before: commitId(2) });
-  expect(judge(1, { ...facts, hasFailed: true })).toMatchObject({ kind: 'accept', before: null });
+  expect(judge(1, { ...facts, isInDoubt: true })).toMatchObject({ kind: 'accept', before: null });
 });
