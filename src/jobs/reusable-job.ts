@@ -46,6 +46,7 @@ export function whyNotReusable(job: Job): 'tainted' | 'unsuccessful' | null {
   const { past, reuse, revivals = 0 } = job;
   if (revivals > 0 && past.length > (isFinal(job) ? 1 : 0)) return 'unsuccessful';
   if (past.some(({ outcome }) => outcome === 'failed' || outcome === 'timedOut')) return 'unsuccessful';
+  if (reuse?.kind === 'miss' && reuse.miss.cause === 'fresh' && reuse.miss.earlier !== undefined) return 'unsuccessful';
   if (endedWithoutVerdict(job) || past.some(ranOutOfMemory)) return 'unsuccessful';
   return reuse?.kind === 'miss' && reuse.isTainted === true ? 'tainted' : null;
 }

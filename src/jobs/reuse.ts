@@ -66,7 +66,7 @@ export interface KeyPart {
 /** Why a job that asked for reuse runs. */
 export interface Miss {
   readonly cause: MissCause;
-  /** The job that the cause refers to: the equal one, or for `changed` the last one with the same name. */
+  /** The job that the cause refers to: the equal one, for `fresh` only if that has failed, or for `changed` the last one with the same name. */
   readonly earlier?: JobId;
   /** For `changed`, the first of the differences to the earlier job. */
   readonly changes?: readonly KeyPart[];

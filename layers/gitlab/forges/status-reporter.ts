@@ -1,6 +1,7 @@
 import { SYSTEM } from '../../../src/access/auth.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
+import type { PipelineJobView } from '../api/pipeline-view.ts';
 import { Unevaluable } from '../controller/pipeline-threads.ts';
 import {
   type EventFacts,
@@ -175,10 +176,17 @@ export class StatusReporter {
       if (pipeline === undefined) continue;
       // The overall status must reach the forge even if the plan or the jobs of the pipeline are gone.
       const listed = await this.#context.evaluation().readJobs(pipeline, signal).catch(nullIfRejected);
-      const jobs = (listed?.items ?? []).flatMap(({ job: id, path, name, status, allowFailure }) =>
-        id === null || path.length > 1 ? [] : [{ id, name, status, allowFailure }],
+      // A retry can skip a job that has run before, such as one with `when: on_failure`.
+      const mayHaveRun = ({ job, status }: PipelineJobView): boolean =>
+        job !== null || (pipeline.epoch > 0 && status === 'skipped');
+      const jobs = (listed?.items ?? []).filter((job) => job.path.length === 1 && mayHaveRun(job));
+      statuses.set(
+        one,
+        jobStatuses(
+          event,
+          jobs.map(({ job: id, ...rest }) => ({ ...rest, id })),
+        ),
       );
-      statuses.set(one, jobStatuses(event, jobs));
     }
     return joinJobStatuses(facts, statuses);
   }

@@ -1,5 +1,6 @@
 import type { Principal } from '../../../src/access/auth.ts';
 import { areLimitsWithin, submissionGrants } from '../../../src/access/grants.ts';
+import { canonicalJson } from '../../../src/base/canonical-json.ts';
 import {
   type Check,
   isBoolean,
@@ -17,7 +18,7 @@ import {
 } from '../../../src/base/checks.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { isRefusal, type Refusal, refuse, refuseOver } from '../../../src/base/refusal.ts';
-import { type Caller, type ChangeSet, type ClusterState, limitJob } from '../../../src/state/index.ts';
+import { type Caller, type ChangeSet, type ClusterState, isLive, limitJob } from '../../../src/state/index.ts';
 import {
   cancelWithChildren,
   defineLogCommand,
@@ -100,6 +101,7 @@ export const connectRepository = defineLogCommand({
     changes.put(repositories, given.id, { ...given, ...fresh, ...ofRefs });
     if (known === undefined) return DONE;
     takeOverWork(changes, known, fresh.owner);
+    if (canonicalJson(known.settings) !== canonicalJson(given.settings)) prepareAgain(changes, known, fresh.owner);
     return { ok: true, existed: true };
   },
 });
@@ -115,6 +117,17 @@ function takeOverWork(changes: ChangeSet, { id, owner: earlier }: Repository, ow
     const pipeline = stage.kind === 'started' ? pipelines.get(stage.pipeline) : undefined;
     if (pipeline?.owner.token === earlier.token && !isFinished(pipeline))
       putPipeline(changes, { ...wokenPipeline(pipeline), owner });
+  }
+}
+
+/** Repeats the events whose jobs have not started. With the earlier settings, they may never get a machine. */
+function prepareAgain(changes: ChangeSet, { id }: Repository, owner: Principal): void {
+  const { state } = changes;
+  for (const event of state.of(GitlabTables).repositoryEvents.by.preparing.of(id).from().toArray()) {
+    const job = event.job === undefined ? undefined : state.jobs.get(event.job);
+    if (job === undefined || isLive(job)) continue;
+    putEvent(changes, { ...event, restartedBy: owner.id, stage: { kind: 'received' } });
+    cancelWithChildren(changes, job.id, 'new settings of its repository');
   }
 }
 

@@ -71,7 +71,7 @@ export class ResultSearch {
    * @throws Fault if the store of results or the state cannot be read
    */
   async find(job: Job, key: ResultKey): Promise<SearchOutcome> {
-    if (wantsFreshResult(job)) return { kind: 'miss', miss: { cause: 'fresh' } };
+    if (wantsFreshResult(job)) return { kind: 'miss', miss: await this.#freshMiss(job, key) };
     const { runs, replica } = this.#dependencies;
     const run = await runs.withKey(job, key);
     if (run === null) return { kind: 'miss', miss: { cause: 'new' } };
@@ -80,6 +80,14 @@ export class ResultSearch {
     // This check comes last, because an equal job may have failed while the content was examined.
     const found = typeof judged !== 'string' && isReplaced(replica.state, job, run.key) ? 'replaced' : judged;
     return typeof found === 'string' ? { kind: 'miss', miss: { cause: found, earlier: earlier.id } } : found;
+  }
+
+  /** Names the equal job if that has failed, as it has before a retry in a pipeline. */
+  async #freshMiss(job: Job, key: ResultKey): Promise<Miss> {
+    // A fresh job must replace the earlier result even if that cannot be read.
+    const last = (await this.#dependencies.runs.withKey(job, key).catch(() => null))?.job;
+    const hasFailed = last?.state === 'failed' || last?.state === 'timedOut';
+    return { cause: 'fresh', ...(hasFailed && { earlier: last.id }) };
   }
 
   async #judge(job: Job, earlier: Job): Promise<SearchOutcome | Miss['cause']> {

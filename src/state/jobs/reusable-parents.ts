@@ -1,6 +1,6 @@
 import { imagesOf, withImageNames } from '../../jobs/isolation.ts';
 import type { Job, LiveJob } from '../../jobs/job.ts';
-import { dependsOnMachine, resultKeyOf, systemAt } from '../../jobs/reusable-job.ts';
+import { resultKeyOf, systemAt } from '../../jobs/reusable-job.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
 import { couldRun } from '../../matching/feasibility.ts';
 import { someRunnerCouldRun } from '../admission/planning.ts';
@@ -41,18 +41,16 @@ function parentOf({ jobs }: ClusterState, { plan }: Job): Job | undefined {
 }
 
 function coversChild(state: ClusterState, parent: Job, child: Job): boolean {
-  const { spec } = child;
+  const { spec, plan } = child;
+  // The key has the rule for memory of the parent's queue.
+  if (plan.queue !== parent.plan.queue || plan.project !== parent.plan.project) return false;
   // A child's own hit could be older than the parent allows.
   if (spec.reuse !== undefined || imagesOf(spec).some((name) => !name.includes('@'))) return false;
   if (spec.helper !== undefined && parent.spec.reuse?.system === undefined) return false;
   if (!isLive(child)) return true;
   // A hit needs only a machine for the parent, and those to which the child is confined may have changed by then.
   const isConfined = someRunnerCouldRun(state, parent.plan, (runner) => !couldRun(runner, child.plan));
-  return isLive(parent) && hasSystemOfParent(state, parent, child) && (!isConfined || seesNoSystem(parent, child));
-}
-
-function seesNoSystem(parent: Job, { spec }: Job): boolean {
-  return !dependsOnMachine({ ...spec, reuse: { ...parent.spec.reuse } });
+  return isLive(parent) && hasSystemOfParent(state, parent, child) && !isConfined;
 }
 
 /** Whether all that a child sees of its machine is a part of the system under which its parent's result is stored. */

@@ -176,6 +176,44 @@ describe(
       await repo.client.jobs.cancel(open);
     });
 
+    it('is prepared once a setting that no machine meets is corrected', async () => {
+      const repo = await connectNew(cluster(), gitea, 'mistyped', { check: CHECK }, ['--constraint', 'os == linuxx']);
+      const commit = repo.push('main', { other: '' });
+      await waitUntil('its job', async () => (await repo.events()).find(({ state }) => state === 'preparing') ?? null);
+      const args = ['repo', 'connect', `${gitea.url}/${repo.name}`, '--constraint', 'os == linux', '--json'];
+      await repo.quorate(args, `${await gitea.createToken('corrected')}\n`);
+      expect(await repo.verdictOf(commit)).toBe('success');
+    });
+
+    it('passes after a retry that skips a job which has failed', async () => {
+      const script = 'test -e kept/tried || { mkdir -p kept; touch kept/tried; false; }';
+      const flaky = { script, cache: { paths: ['kept'], when: 'always' } };
+      const report = { stage: 'deploy', when: 'on_failure', script: 'false' };
+      const repo = await connectNew(cluster(), gitea, 'retried', { flaky, report });
+      const commit = repo.push('main', { other: '' });
+      expect(await repo.verdictOf(commit, 'quorate / report (push)')).toBe('failure');
+      const { id } = (await repo.client.pipelines.list({ commit })).items[0]!;
+      expect((await repo.quorate(['pipeline', 'retry', id])).code).toBe(0);
+      const hasPassed = async () => (await gitea.statusesOf(repo.name, commit))['quorate'] === 'success' || null;
+      await waitUntil('the success', hasPassed, { timeoutMs: 120_000 });
+    });
+
+    it('is not deployed over a newer one whose job was deleted', async () => {
+      const gate = { script: 'true', rules: [{ exists: ['held'], when: 'manual' }] };
+      const deploy = { stage: 'deploy', environment: 'live', script: 'true' };
+      const repo = await connectNew(cluster(), gitea, 'deleted', { gate, deploy });
+      const older = repo.push('main', { held: '' });
+      const isBlocked = async () =>
+        (await repo.client.pipelines.list({ commit: older, status: 'manual' })).items[0] ?? null;
+      const { id } = await waitUntil('the older pipeline', isBlocked, { timeoutMs: 120_000 });
+      repo.copy.git('rm', 'held');
+      expect(await repo.verdictOf(repo.push('main', {}))).toBe('success');
+      const { items } = await repo.client.call('GET /v1/deployments', {});
+      await repo.client.jobs.delete(items[0]!.job);
+      const played = await repo.quorate(['pipeline', 'play', 'gate', id]);
+      expect(played.stdout + played.stderr).toContain('has begun or waits to deploy to live');
+    });
+
     it('runs no commit of another repository that has taken its name', async () => {
       const repo = await connectNew(cluster(), gitea, 'taken', { check: CHECK });
       await gitea.ask(`PATCH /repos/${repo.name}`, { name: 'moved' });

@@ -593,6 +593,18 @@ describe('reuse', needs('sandboxes'), () => {
     expect(await log()).not.toContain('reused from');
   });
 
+  it('keeps no result of the retry of a failed job of a pipeline', async () => {
+    const { pipeline, quorate } = await team();
+    const script = 'test -e kept/tried || { mkdir -p kept; touch kept/tried; false; }';
+    const cache = { key: '$CI_JOB_NAME', paths: ['kept'], when: 'always' };
+    const config = JSON.stringify({ job: { variables: { QUORATE_INPUTS: 'a' }, script, cache } });
+    const { path } = await projectFolder({ '.gitlab-ci.yml': config, a: '1' });
+    expect((await quorate('pipeline', 'run', '-C', path, '--cpu', '0.1')).code).toBe(1);
+    expect((await quorate('pipeline', 'retry', '-C', path)).code).toBe(0);
+    expect((await pipeline(path)).ran).toEqual(['job']);
+    expect((await pipeline(path)).ran).toEqual([]);
+  });
+
   it.each([false, true])('lets a job repeat a batch under its key (local changes: %s)', async (isChanged) => {
     const { pipeline } = await team();
     const line = JSON.stringify({ command: ['true'], access: 'project', resources: { cpu: 0 } });

@@ -65,7 +65,7 @@ export class DeploymentOrder {
   /** @throws Rejection `wrongState` if the deployment is outdated */
   async expectLatest(): Promise<void> {
     const { environment } = this.#deployment;
-    const newer = (await this.#findOthers()).find(({ isNewer }) => isNewer);
+    const newer = (await this.#findOthers()).find(({ isNewer }) => isNewer) ?? (await this.#findDeletedNewer());
     if (newer === undefined) return;
     const commit = newer.commit?.slice(0, SHORT_COMMIT_LENGTH);
     const problem = `the newer commit ${commit} has begun or waits to deploy to ${environment}`;
@@ -89,6 +89,19 @@ export class DeploymentOrder {
       .catch(nullOn('wrongState'));
   }
 
+  /** Returns the last deployment to the environment if it is of a newer commit, and a user has deleted its job. */
+  async #findDeletedNewer(): Promise<Pick<OtherDeployment, 'commit'> | undefined> {
+    const { client, group } = this.#run;
+    const { environment, requestedAt } = this.#deployment;
+    const own = await client.pipelines.get(group.id);
+    const { items } = await client.call('GET /v1/deployments', { query: { project: own.project } });
+    const last = items.find((one) => one.environment === shorten(environment) && one.repository === own.repository);
+    if (last === undefined || last.commit === own.commit || Date.parse(last.endedAt) < requestedAt) return undefined;
+    const other = await client.pipelines.get(last.pipeline).catch(nullOn('notFound'));
+    if (other?.event === undefined || other.origin !== own.origin || !isNewerThan(other, own)) return undefined;
+    return (await client.jobs.get(last.job).catch(nullOn('notFound'))) === null ? last : undefined;
+  }
+
   /** Returns the deployments of other commits that wait or have started, except those that a rollback undoes. */
   async #findOthers(): Promise<readonly OtherDeployment[]> {
     const { client, group } = this.#run;
@@ -97,9 +110,9 @@ export class DeploymentOrder {
     const query = { project: own.project, origin: own.origin ?? undefined, limit: LIMITS.listMax };
     const label = [`${ENVIRONMENT_LABELS.name}=${shorten(environment)}`];
     const found: OtherDeployment[] = [];
-    for (const { id, event, commit, status, job: preparation } of (await client.pipelines.list(query)).items) {
-      // The ids of the jobs that prepare events are in the order in which the cluster has read the ref.
-      const isNewer = (preparation ?? '') > (own.job ?? '');
+    for (const other of (await client.pipelines.list(query)).items) {
+      const { id, event, commit, status } = other;
+      const isNewer = isNewerThan(other, own);
       if (event === undefined || commit === own.commit || (!isNewer && status !== 'running')) continue;
       for await (const job of client.jobs.all({ group: id, label }))
         // A newer trigger job that waits for the resource group must not interrupt the steps of this deployment.
@@ -108,6 +121,11 @@ export class DeploymentOrder {
     }
     return found.filter(({ isNewer, job }) => !isNewer || Date.parse(job.submittedAt) > requestedAt);
   }
+}
+
+/** The ids of the jobs that prepare events are in the order in which the cluster has read the ref. */
+function isNewerThan(one: PipelineView, other: PipelineView): boolean {
+  return (one.job ?? '') > (other.job ?? '');
 }
 
 function canRunAfter(older: JobView, newer: JobView): boolean {

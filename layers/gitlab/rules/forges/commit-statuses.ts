@@ -43,9 +43,9 @@ export interface WantedStatus extends CommitStatus {
   readonly isOptional?: boolean;
 }
 
-/** A job of a pipeline that was submitted. */
+/** A job of a pipeline that was submitted. Its id is null if a retry has skipped it since. */
 export interface ReportedJob {
-  readonly id: string;
+  readonly id: string | null;
   readonly name: string;
   readonly status: PipelineJobStatus;
   readonly allowFailure: boolean;
@@ -100,13 +100,13 @@ export function isAtRest({ event, pipeline, awaitsPullRequest }: EventFacts): bo
 }
 
 /** A job beyond the limit keeps the status that it has got while fewer jobs were submitted. */
-export function jobStatuses({ ref }: RepositoryEvent, jobs: readonly ReportedJob[]): readonly WantedStatus[] {
-  const trigger = { branch: 'push', tag: 'tag', pullRequest: 'pull request' }[parseRef(ref ?? '').kind];
+export function jobStatuses(event: RepositoryEvent, jobs: readonly ReportedJob[]): readonly WantedStatus[] {
+  const trigger = { branch: 'push', tag: 'tag', pullRequest: 'pull request' }[parseRef(event.ref ?? '').kind];
   return jobs.map((job, position) => ({
     context: `${JOB_PREFIX}${clip(job.name, JOB_NAME_LENGTH)} (${trigger})`,
     ...verdictOfJob(job),
-    page: `jobs/${job.id}`,
-    isOptional: position >= LIMITS.forgeJobStatuses,
+    page: job.id === null ? pageOfEvent(event) : `jobs/${job.id}`,
+    isOptional: job.id === null || position >= LIMITS.forgeJobStatuses,
   }));
 }
 

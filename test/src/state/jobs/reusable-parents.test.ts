@@ -42,6 +42,7 @@ it.each([
   ['sees other system files', 'tainted', {}, {}, OTHER_FILES],
   ['sees other files of a system that it has named', null, { reuse: { system: 'test' } }, {}, OTHER_FILES],
   ['can run only on some of its machines', 'tainted', {}, { constraints: ['role == big'] }, { role: 'big' }],
+  ['is in another project', 'tainted', {}, { project: 'other' }, {}],
   ['names a digest', null, {}, { image: PINNED }, OTHER_FILES],
   ['has its tag', null, { image: TAG }, { image: TAG }, OTHER_FILES],
   ['has another tag', 'tainted', { image: TAG }, { image: 'team/app:2' }, {}],
