@@ -62,8 +62,9 @@ async function connect(
   const clusterUrl = givenUrl ?? named?.clusterUrl;
   if (clusterUrl === undefined) throw new Rejection('invalidRequest', 'clusterUrl: is needed', { field: 'clusterUrl' });
   const { host } = new URL(url);
-  const ca = givenCa ?? named?.ca;
-  const forge = givenForge ?? named?.forge ?? (host === 'github.com' ? 'github' : 'gitea');
+  const [similar] = named === undefined ? neighbours : [named];
+  const ca = givenCa ?? similar?.ca;
+  const forge = givenForge ?? similar?.forge ?? (host === 'github.com' ? 'github' : 'gitea');
   const address: RepositoryAddress = { forge, url: named?.url ?? url, ...(ca !== undefined && { ca }) };
   const client = new ForgeClient(address, token);
   const { id: ownId, default_branch: defaultBranch, html_url: ownUrl } = await checkToken(client, signal);

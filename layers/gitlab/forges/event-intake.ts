@@ -13,6 +13,7 @@ import {
   parseRef,
   type Repository,
   type RepositoryHead,
+  serverOfRepository,
 } from '../rules/forges/repository.ts';
 import { commitKey, type EventWithRef, isOfForge, type RepositoryEvent } from '../rules/forges/repository-event.ts';
 import type { VariableValues } from '../rules/job/variables.ts';
@@ -207,6 +208,7 @@ export class EventIntake {
       url,
       clusterUrl,
       settings,
+      repository: `${serverOfRepository(repository)} ${repository.ownId ?? url}`,
       event: event.id,
       ref: event.ref,
       commit: position.commit,

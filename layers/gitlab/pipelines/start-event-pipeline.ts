@@ -74,7 +74,15 @@ export async function startEventPipeline(
     if (reported.kind === 'warning') judge(reported.message);
   };
   const settings = jobSettingsOf(preparation, stored);
-  const request = { plan, played, settings, detached: true, event, eventRef: preparation.ref, clusterUrl } as const;
+  const request = {
+    plan,
+    played,
+    settings,
+    detached: true,
+    event,
+    eventSubject: [preparation.repository, preparation.ref],
+    clusterUrl,
+  } as const;
   const { run } = await startPipeline(client, source, request, { signal: refusal.signal, onEvent });
   return { pipeline: run.group.id };
 }

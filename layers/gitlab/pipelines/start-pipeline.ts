@@ -43,8 +43,8 @@ export type StartPipelineRequest = Pick<
   RunRecord,
   'plan' | 'played' | 'settings' | 'detached' | 'clusterUrl' | 'event'
 > & {
-  /** The full name of the event's ref, such as `refs/pull/1/head`. */
-  readonly eventRef?: string;
+  /** The repository and the ref of that event. Pipelines with the same ones have the same origin. */
+  readonly eventSubject?: readonly [string, string];
   /** The running job that will wait for the pipeline. */
   readonly job?: string | undefined;
 };
@@ -163,9 +163,9 @@ async function create(
   client: QuorateClient,
   source: Project,
   { record, digest, project, concealed, fields }: Uploaded,
-  { job, event, eventRef }: StartPipelineRequest,
+  { job, event, eventSubject }: StartPipelineRequest,
 ): Promise<Created> {
-  const { name, title, origin } = describe(source, record.plan, eventRef);
+  const { name, title, origin } = describe(source, record.plan, eventSubject);
   const secrets = concealed.secrets.size === 0 ? undefined : Object.fromEntries(concealed.secrets);
   const request = { project, name, origin, record: digest, ...fields, ...pipelineSubject(record), job, event, secrets };
   const once = { idempotencyKey: randomUUID() };
@@ -197,7 +197,7 @@ async function create(
 function describe(
   source: Project,
   plan: PipelinePlan,
-  eventRef: string | undefined,
+  eventSubject: StartPipelineRequest['eventSubject'],
 ): Pick<PipelineRequest, 'name' | 'title'> & { readonly origin: string } {
   const {
     CI_PROJECT_PATH: path,
@@ -205,14 +205,13 @@ function describe(
     CI_PIPELINE_SOURCE: event,
     CI_CONFIG_PATH: file,
     CI_COMMIT_TITLE: title = '',
-    CI_PROJECT_URL: url,
   } = source.event;
   // The folder alone is not unique, because sandboxed jobs clone to the same path. So hash the project's path too.
   const ofWorkingCopy = `${workingCopyId(source.checkout.folder)}/${shortHash([path, ref, event, file])}`;
   return {
     name: shorten(plan.name || `${path} ${ref}`),
     title: shorten(plan.name || title) || undefined,
-    origin: eventRef === undefined ? ofWorkingCopy : `${shortHash(url)}/${shortHash(eventRef)}`,
+    origin: eventSubject?.map(shortHash).join('/') ?? ofWorkingCopy,
   };
 }
 

@@ -37,6 +37,7 @@ import {
   nameOfRepository,
   type Repository,
   type RepositorySettings,
+  serverOfRepository,
 } from '../rules/forges/repository.ts';
 import { isOfForge, type RepositoryEvent } from '../rules/forges/repository-event.ts';
 import { isFinished, wokenPipeline } from '../rules/pipelines/pipeline.ts';
@@ -91,7 +92,6 @@ export const connectRepository = defineLogCommand({
     const refusal =
       refuseLoginAsOwner(state, caller) ??
       refuseSecondConnection(state, given) ??
-      (known !== undefined && known.url !== given.url ? refuseEarlyRename(state, known) : null) ??
       refuseSettings(caller, given) ??
       (known === undefined ? refuseOverShare(state, 'repositories', [given.project, 1]) : null) ??
       allowHost(changes, caller, given.project, host);
@@ -134,26 +134,25 @@ function prepareAgain(changes: ChangeSet, { id }: Repository, owner: Principal):
 /** Refuses a second connection of a repository, whose statuses would replace those of the first. */
 function refuseSecondConnection(
   state: ClusterState,
-  { id, project, url, ownUrl }: Pick<Repository, 'id' | 'project' | 'url' | 'ownUrl'>,
+  { id, project, url, ownUrl, ownId }: Pick<Repository, 'id' | 'project' | 'url' | 'ownUrl' | 'ownId'>,
 ): Refusal | null {
   const { repositories } = state.of(GitlabTables);
+  if ((repositories.get(id)?.ownId ?? ownId) !== ownId)
+    return refuse(
+      'conflict',
+      `another repository has taken the name ${nameOfRepository({ url })}: use the present name, or disconnect first`,
+      'url',
+    );
   const isSame = (other: Repository): boolean =>
-    other.url.toLowerCase() === url.toLowerCase() || (ownUrl !== undefined && other.ownUrl === ownUrl);
+    other.url.toLowerCase() === url.toLowerCase() ||
+    (ownUrl !== undefined && other.ownUrl === ownUrl) ||
+    (ownId !== undefined && other.ownId === ownId && serverOfRepository(other) === serverOfRepository({ url }));
   const conflicts = (other: Repository): boolean =>
     other.id === id
       ? other.project !== project
       : isSame(other) || (other.project === project && nameOfRepository(other) === nameOfRepository({ url }));
   if (!repositories.values().some(conflicts)) return null;
   return refuse('conflict', `${nameOfRepository({ url })} is already connected: disconnect it first`, 'url');
-}
-
-/** Deployments are ordered by the URL of their repository, so one under the old name could follow a newer one. */
-function refuseEarlyRename(state: ClusterState, known: Repository): Refusal | null {
-  const { repositoryEvents, pipelines } = state.of(GitlabTables);
-  const isRunning = ({ stage }: RepositoryEvent): boolean =>
-    stage.kind === 'preparing' || (stage.kind === 'started' && pipelines.get(stage.pipeline)?.status === 'running');
-  if (!repositoryEvents.by.repository.of(known.id).from().some(isRunning)) return null;
-  return refuse('wrongState', `pipelines still run under the name ${nameOfRepository(known)}: wait, or cancel them`);
 }
 
 /** Refuses settings with which the caller could not submit the jobs. */

@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import { Rejection } from '../../../src/base/errors.ts';
 import type { JobId } from '../../../src/base/ids.ts';
+import { LIMITS } from '../../../src/base/limits.ts';
 import { type BlobName, formatName, parseName } from '../../../src/content/cas/digest.ts';
 import { clusterImage, isClusterOnly, mirroredImage } from '../../../src/content/images/image-name.ts';
 import { isOfProtectedRef } from '../../../src/jobs/caches.ts';
@@ -64,7 +65,8 @@ export class JobKeys {
   async #hasLostProtection(job: Job): Promise<boolean> {
     if (job.hasProtectedResults) return false;
     const { jobs, replica } = this.#dependencies;
-    for (let { plan } = job; ;) {
+    let { plan } = job;
+    for (let depth = 0; depth <= LIMITS.childDepth; depth += 1) {
       const starter = plan.group === null ? undefined : replica.state.groups.get(plan.group)?.rights?.job;
       if (starter?.ofProtectedRef && !starter.hasLocalChanges) return true;
       const id = plan.parent ?? plan.awaitedBy;
@@ -74,6 +76,8 @@ export class JobKeys {
       if (isOfProtectedRef(above.spec) && !hasLocalChanges(above.spec)) return true;
       plan = above.plan;
     }
+    // The jobs name each other in `awaitedBy`.
+    return true;
   }
 
   #fingerprint(project: string, name: string): string {

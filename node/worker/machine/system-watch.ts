@@ -23,16 +23,16 @@ const SETTING_PATHS = [
   '/etc/localtime',
   '/etc/environment',
   '/etc/profile',
-  '/etc/profile.d',
   '/etc/ssl/certs',
-  '/etc/pki/ca-trust/extracted/pem',
+  '/etc/ssl/certs/ca-certificates.crt',
+  '/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem',
   '/etc/gitconfig',
   '/etc/pip.conf',
   '/etc/npmrc',
   '/etc/maven/settings.xml',
 ];
 /** The folders in which programs are installed or overwritten without a package manager. */
-const LOCAL_FOLDERS = ['/usr/bin', '/usr/sbin', '/usr/local', '/opt'];
+const LOCAL_FOLDERS = ['/usr/bin', '/usr/sbin', '/usr/local', '/opt', '/etc/profile.d'];
 /**
  * How much is watched below each of these folders and of the sandbox paths. `programFolders` adds to `folders`.
  * `otherFiles` are examined outside of the folders for programs.

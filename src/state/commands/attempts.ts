@@ -144,6 +144,7 @@ export const ended = defineLogCommand({
     const rules = levelHas(level, 'retryRules') ? 'current' : 'level1';
     const next = endJob(job, report, changes.now, rules);
     const result = putStep(changes, job, isJob(next) && next !== job ? taintedIfOutdated(changes.state, next) : next);
+    if (result.ok && next !== job) taintAncestorsUnlessCovered(changes, job);
     if (result.ok && job.belowReusableJob && end.outcome === 'succeeded' && ranOutOfMemory(end))
       taintAncestors(changes, job);
     if (result.ok) pauseIfMachineFailed(changes, job, report);

@@ -21,7 +21,7 @@ export function withImagesOfParent(parent: Job, child: JobSpec): JobSpec {
   return withImageNames(child, (name) => pinned[ofParent.indexOf(name)] ?? name);
 }
 
-/** Taints the ancestors whose keys do not cover a job. Call this when the job is submitted, and when it is assigned. */
+/** Taints the ancestors whose keys do not cover a job. Call this when the job is submitted, assigned and ends. */
 export function taintAncestorsUnlessCovered(changes: ChangeSet, job: Job): void {
   const parent = job.belowReusableJob ? parentOf(changes.state, job) : undefined;
   if (parent !== undefined) taintAncestors(changes, coversChild(changes.state, parent, job) ? parent : job);
@@ -47,6 +47,7 @@ function coversChild(state: ClusterState, parent: Job, child: Job): boolean {
   // A child's own hit could be older than the parent allows.
   if (spec.reuse !== undefined || imagesOf(spec).some((name) => !name.includes('@'))) return false;
   if (spec.helper !== undefined && parent.spec.reuse?.system === undefined) return false;
+  if (spec.commandLine && !parent.spec.commandLine) return false;
   if (!isLive(child)) return true;
   // A hit needs only a machine for the parent, and those to which the child is confined may have changed by then.
   const isConfined = someRunnerCouldRun(state, parent.plan, (runner) => !couldRun(runner, child.plan));

@@ -99,6 +99,34 @@ describe('jest', needs('jest'), () => {
   });
 });
 
+describe.for([
+  ['jest', 'jest --coverage'],
+  ['vitest', 'vitest run --globals --coverage --coverage.include=u.js --coverage.thresholds.lines=100'],
+] as const)('%s at the end of a script, with flaky tests that take turns', ([tool, command]) => {
+  const flaky = (name: string, run: number, body: string): string =>
+    `it('${name}', async () => { expect(runs).not.toBe(${run}); ${body} });`;
+  const load = tool === 'jest' ? `require('./u.js')` : `(await import('./u.js')).default`;
+  const filesWith = (body: string): Files => ({
+    'package.json': JSON.stringify({
+      jest: { collectCoverageFrom: ['u.js'], coverageThreshold: { global: { lines: 100 } } },
+    }),
+    'u.js': 'module.exports = () => {\n  return 1;\n};\n',
+    'a.test.js': `const fs = require('node:fs'), file = process.env.SHARED + '/runs';
+fs.appendFileSync(file, 'x');
+const runs = fs.readFileSync(file).length;
+${flaky('a', 1, body)}\n${flaky('b', 2, '')}`,
+    run: `true && ${command}`,
+  });
+
+  test.for([
+    ['', 1],
+    [`(${load})();`, 0],
+  ] as const)('checks its coverage after `%s`', needs('jest'), async ([body, code]) => {
+    const run = await runUnasked(filesWith(body), 'sh run');
+    expect(run.code, run.printed).toBe(code);
+  });
+});
+
 describe('an environment of tox', needs('tox'), () => {
   const files = {
     'a.test.js': nodeTests({ a: 'true' }),

@@ -174,6 +174,10 @@ describe(
       const open = await idOf(repo.quorate(['submit', '--cpu', '0', '--access', 'project', '--', 'sleep', '600']));
       expect((await submitter.quorate(['exec', open, '--', 'true'])).stderr).toContain('may act for a maintainer');
       await repo.client.jobs.cancel(open);
+      const own = await idOf(submitter.quorate(['submit', '--cpu', '0', '--access', 'project', '--', 'sleep', '600']));
+      await waitUntil('its start', async () => (await repo.client.jobs.get(own)).state === 'running' || null);
+      expect((await submitter.quorate(['exec', own, '--', 'true'])).code).toBe(0);
+      await repo.client.jobs.cancel(own);
     });
 
     it('is prepared once a setting that no machine meets is corrected', async () => {
@@ -228,6 +232,7 @@ describe(
         return stdout.includes('another repository has taken its name') || null;
       });
       expect((await repo.client.pipelines.list({})).items).toEqual([]);
+      expect((await repo.connect(await gitea.createToken('rotated'))).stderr).toContain('has taken the name');
     });
 
     it('runs the jobs that only the changes of earlier pushes would exclude, also in a child', async () => {
@@ -240,6 +245,13 @@ describe(
       expect(await repo.verdictOf(commit)).toBe('failure');
       for (const name of ['job', 'ruled', 'kid'])
         expect(await repo.verdictOf(commit, `quorate / ${name} (push)`)).toBe('failure');
+    });
+
+    it('keeps the variables of the rule that an earlier failed push has matched', async () => {
+      const rules = [{ changes: ['result'], variables: { FILE: 'result' } }, { variables: { FILE: '.gitlab-ci.yml' } }];
+      const repo = await connectNew(cluster(), gitea, 'suites', { check: { script: 'grep pass $FILE', rules } });
+      expect(await repo.verdictOf(repo.push('main', { result: 'fail' }))).toBe('failure');
+      expect(await repo.verdictOf(repo.push('main', { README: '' }))).toBe('failure');
     });
 
     it('runs all jobs again if its branch returns to it while its first pipeline runs', async () => {

@@ -45,8 +45,8 @@ export function decideByRules(
 }
 
 /**
- * Decides with the changes of the event itself, as GitLab does, unless those that earlier pushes have left untested make
- * the job count for more.
+ * Decides with all changes that are still untested, as if they had come in one push. If that would exclude the job or
+ * allow its failure, and the event's own changes would not, these decide.
  */
 export async function strictestDecision<Context extends RuleContext>(
   context: Context,
@@ -56,13 +56,12 @@ export async function strictestDecision<Context extends RuleContext>(
   const withEarlier = await decide(context);
   if (ofOwnChanges === null) return withEarlier;
   const own = await decide({ ...context, conditions: ofOwnChanges });
-  return weightOf(withEarlier) > weightOf(own) ? withEarlier : own;
+  return weightOf(own) > weightOf(withEarlier) ? own : withEarlier;
 }
 
 function weightOf(decision: InclusionDecision): number {
   if (decision.kind === 'excluded') return 0;
-  if (decision.rule.when === 'manual') return 1;
-  return decision.rule.allow_failure ? 2 : 3;
+  return decision.rule.allow_failure ? 1 : 2;
 }
 
 async function decideByFirstMatch(
@@ -103,7 +102,6 @@ export async function allowsInclude(
   rules: readonly Rule[],
   variables: Variables,
 ): Promise<boolean> {
-  if (conditions.ofOwnChanges !== null && (await allowsInclude(conditions.ofOwnChanges, rules, variables))) return true;
   for (const rule of rules) {
     if ((await conditions.unmetClause(rule, variables)) === null) return rule.when !== 'never';
   }

@@ -80,7 +80,7 @@ export function declaredInputsOf(
   const read = (name: string): string => variables.expand(`$${name}`).trim();
   const entries = read(INPUTS).match(/\S+/g);
   if (entries === null) return null;
-  const why = refusal?.replace('inputs.only: ', '') ?? whyMustRun(due, variables) ?? findEmptyExclusion(entries);
+  const why = refusal?.replace('inputs.only: ', '') ?? whyMustRun(due, variables) ?? findEmptyExclusion(variables);
   if (why !== null) return { kind: 'ignored', warning: `the job ignores ${INPUTS}, because ${why}` };
   // A log masks only the secrets that its job has, and an earlier job may have passed on the value of one.
   const isGiven = (variable: CiVariable): boolean =>
@@ -125,10 +125,12 @@ function whyMustRun({ job, artifactsFrom, producers, environmentAbove }: DueJob,
   return null;
 }
 
-/** An unset variable in `!$FOLDER/**` would leave the job without any file, and a test runner would then pass. */
-function findEmptyExclusion(entries: readonly string[]): string | null {
-  const found = entries.find((entry) => /^!(?:\/(?:\*\*?)?)?$/.test(entry));
-  return found === undefined ? null : `${found} leaves out all files; if that is meant, write !**`;
+/** An unset variable in `!$FOLDER/**` would leave out other files than meant, and a test runner may pass without them. */
+function findEmptyExclusion(variables: Variables): string | null {
+  const exclusions = variables.get(INPUTS)?.value.match(/(?<!\S)!\S+/g) ?? [];
+  const references = exclusions.flatMap((entry) => entry.match(/\$\w+|\$\{\w+\}/g) ?? []);
+  const empty = references.find((reference) => variables.expand(reference) === '');
+  return empty === undefined ? null : `it leaves out files by ${empty}, which is empty`;
 }
 
 /**

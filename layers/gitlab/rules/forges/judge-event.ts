@@ -19,7 +19,7 @@ export interface RefFacts {
   readonly beforePrevious?: Pick<Pipeline, 'commit' | 'status'> | undefined;
   /** Whether the ref is the branch of an open pull request, which needs its jobs. */
   readonly isSourceOfRequest?: boolean;
-  /** Whether a job has failed for the commit, or has not ended. `rules:changes` must then not leave it out. */
+  /** Whether the commit has a failed job, or a pipeline of this ref that has not passed. All files then count as changed. */
   readonly isInDoubt?: boolean;
   /** Whether an earlier event has the same ref and commit. */
   readonly isRepeated: boolean;

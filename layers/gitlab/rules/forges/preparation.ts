@@ -22,6 +22,8 @@ export const MIRROR_FOLDER = 'mirror';
 
 /** What the job reads from its standard input. */
 export interface Preparation extends Pick<Repository, 'project' | 'url' | 'clusterUrl' | 'settings'> {
+  /** Identifies the repository, also after a rename or a new connection. */
+  readonly repository: string;
   readonly event: string;
   readonly ref: string;
   readonly commit: string;

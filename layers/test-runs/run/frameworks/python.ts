@@ -110,7 +110,8 @@ function pythonFramework(
     const siblings = [...new Set(batch.map(familyOf))].flatMap((family) => listed.get(family) ?? []);
     const excluded = siblings.flatMap(({ id }) => (ids.has(id) ? [] : id));
     const tests = batch.map(({ id, unit }) => ({ id, unit }));
-    return JSON.stringify({ ...common, step, needsList, isFollowed, runsAll, isOneUnit, tests, excluded });
+    const isPartial = step === 'batch' && listed.values().some((some) => some.some(({ id }) => !ids.has(id)));
+    return JSON.stringify({ ...common, step, needsList, isFollowed, runsAll, isPartial, isOneUnit, tests, excluded });
   };
   const lastStep = (task: 'conclude' | 'report', parts: readonly FinalPart[]): TestStep | null => {
     const data = parts.flatMap((part, at) => Object.entries(part).map(([file, text]) => [`${at}-${file}`, text]));

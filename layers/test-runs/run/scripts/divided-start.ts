@@ -53,6 +53,8 @@ export interface DividedStartOptions {
    * Where the tests run. `inPlace` means in one batch on the first worker, so that the script finds what they leave.
    */
   readonly placement: 'divided' | 'inPlace';
+  /** See `FrameworkRequest.runsAll`. */
+  readonly runsAll: boolean;
   /** Whether the script ends with this start. */
   readonly isLast: boolean;
   /** Set if the tests have a verdict already, and run again only for the sake of what they leave. */
@@ -76,6 +78,7 @@ export class DividedStart implements Entering {
   readonly framework: Framework;
   readonly label: Label;
   readonly isInPlace: boolean;
+  readonly runsAll: boolean;
   readonly isLast: boolean;
   /** The folder of the project in which changed files are attributed to these tests. */
   readonly scope: string;
@@ -109,6 +112,7 @@ export class DividedStart implements Entering {
     this.start = options.start;
     this.framework = options.framework;
     this.isInPlace = options.placement === 'inPlace';
+    this.runsAll = options.runsAll;
     this.isLast = options.isLast;
     this.label = options.label;
     this.scope = scopeOf(options.start);

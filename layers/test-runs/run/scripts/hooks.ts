@@ -43,7 +43,7 @@ export function withHooks(step: TestStep, starts: string): TestStep {
   return { ...step, script, files: { ...step.files, ...FILES } };
 }
 
-/** Makes the waiting processes of a script ignore SIGTERM. After a `timeout`, it would go on to the steps after them. */
+/** Makes the waiting processes of a script ignore SIGTERM. If `timeout` ended one, the script would run its later steps. */
 export function asAssistant(step: TestStep): TestStep {
   return { ...step, files: { ...step.files, assistant: '' } };
 }

@@ -279,7 +279,7 @@ export class ScriptRun implements AsyncDisposable {
       if (reason !== null) this.#notify(`${this.#nameOf(start)} is not divided, because ${reason}`);
       const label = this.#divided.get(start.key)?.label ?? this.#labels.next(folder, text);
       const { context } = this.#options;
-      const divided = new DividedStart({ start, framework, placement, isLast, label, folder });
+      const divided = new DividedStart({ start, framework, placement, runsAll, isLast, label, folder });
       return await this.#divide(divided, context, signal);
     });
   }
@@ -341,7 +341,10 @@ export class ScriptRun implements AsyncDisposable {
 
   /** Returns whether the later steps of this script would lack something that the tests have left. */
   #mustRepeat(divided: DividedStart, script: InterceptedScript): boolean {
-    if (!this.#options.script.hasOtherSteps || divided.isLast) return false;
+    if (!this.#options.script.hasOtherSteps) return false;
+    // If the framework checks its coverage itself, only a whole run that has passed shows that this is met.
+    if (divided.isLast)
+      return divided.runsAll && divided.scheduler?.conclusion() === 'passed' && divided.endsUnlikeVerdict();
     if (divided.isInPlace) return divided.lastScript !== script || divided.endsUnlikeVerdict();
     // The effects of the tests may be what has failed the earlier attempt.
     if (this.#hasFailedItself) return true;

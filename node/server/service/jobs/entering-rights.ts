@@ -48,11 +48,11 @@ function expectWithinLimits(identity: Identity, { limits, plan, spec }: Job): vo
  * @throws Rejection `forbidden`
  */
 function expectMayUseVariables(identity: Identity, job: Job): void {
-  const { spec, plan, trust, inCi, submittedBy, schedule, revivals } = job;
+  const { spec, plan, trust, inCi, submittedBy, schedule, revivals = 0 } = job;
   if (allowsIn(identity, 'secrets:write', plan.project)) return;
   if (trust === 'protected' || isOfProtectedRef(spec))
     throw new Rejection('forbidden', 'this job belongs to a protected ref, so entering it needs the role maintainer');
-  const isOwn = submittedBy === identity.principal.id && schedule === undefined && revivals === undefined;
+  const isOwn = submittedBy === identity.principal.id && schedule === undefined && revivals === 0;
   if (spec.access === 'project' && inCi !== true && !isOwn)
     throw new Rejection('forbidden', 'this job may act for a maintainer, so entering it needs that role');
 }

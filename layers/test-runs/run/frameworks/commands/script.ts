@@ -11,7 +11,7 @@ import { codeOf, scriptsOfPackage, shapeOf } from './script-steps.ts';
 import { textOfFiles, wholeCommand } from './whole-command.ts';
 
 const ENVIRONMENTS = ['venv', '.venv', 'env'];
-const ONLY_FAILURES = /\bjest\b.* (?:-f|--only-?failures)\b/i;
+const ONLY_FAILURES = /\bjest\b[^;&|\n]* (?:-f|--only-?failures)\b/i;
 
 /** Returns the framework for a command that runs unchanged, while the frameworks that it starts are divided. */
 export function scriptFramework(request: FrameworkRequest, detect: Script['detect']): Framework {

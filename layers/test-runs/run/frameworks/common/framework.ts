@@ -265,8 +265,9 @@ export interface FrameworkRequest {
    */
   readonly isFollowed?: boolean;
   /**
-   * Whether each batch has all tests of the command, and runs in its place in a script. The framework then keeps its own
-   * order, limit of failures, coverage and reports, and no further step starts it to merge anything.
+   * Whether all tests of the command run in one batch, in their place in a script. The framework then keeps its own
+   * order, limit of failures, coverage and reports, and no further step starts it to merge anything. A batch that
+   * examines a failure may have fewer tests, and must then check no coverage.
    */
   readonly runsAll?: boolean;
   /** The patterns that select tests, for a framework whose ids are known only while the tests run. */

@@ -69,6 +69,8 @@ def override(options: Namespace) -> None:
     if RUNS_ALL:
         # Without a report of the user's, pytest-cov prints one.
         values.update(cov_report={**report_of_batch(), **(getattr(options, "cov_report", None) or {"term": None})})
+        if REQUEST["isPartial"]:
+            values.update(cov_fail_under=0)
     elif not (IS_LAST_STEP and IS_FOLLOWED):
         values.update(no_cov_on_fail=False, cov_report={"term": None} if IS_LAST_STEP else report_of_batch())
     if IS_LAST_STEP:

@@ -27,7 +27,7 @@ NEEDS_LIST = REQUEST.get("needsList") or SPLIT
 IS_ONE_UNIT = REQUEST.get("isOneUnit")
 # Later steps of a script may read the coverage, so the last step writes it where the command would have.
 IS_FOLLOWED = REQUEST.get("isFollowed")
-# Each batch has all tests, so the framework keeps its own settings, and there is no last step.
+# All tests run in one batch, so the framework keeps its own settings, and there is no last step.
 RUNS_ALL = REQUEST.get("runsAll")
 IS_IN_PLACE = "QUORATE_TEST_IN_PLACE" in os.environ
 IS_LAST_STEP = STEP in ("conclude", "report")
