@@ -271,16 +271,15 @@ function depthInPipeline(state: ClusterState, command: SubmitCommand, ownDepth: 
  * its parent is in CI, or a layer says so. A client that fakes one of these conditions only restricts its own job.
  */
 function isInCi(state: ClusterState, command: SubmitCommand, by: Caller): boolean {
-  return (by.kind === 'job' && by.job.inCi === true) || command.keyScope === 'group' || isCiJobOfLayer(state, command);
+  return (by.kind === 'job' && by.job.inCi === true) || hasOwnRef(state, command);
 }
 
-function isCiJobOfLayer(state: ClusterState, { spec }: SubmitCommand): boolean {
-  return hooksOf(state).some((layer) => layer.isCiJob?.(spec) === true);
+function hasOwnRef(state: ClusterState, { spec, keyScope }: SubmitCommand): boolean {
+  return keyScope === 'group' || hooksOf(state).some((layer) => layer.isCiJob?.(spec) === true);
 }
 
 /** A job that has no ref of its own is trusted as far as its submitter is, as for the build cache. */
 function isTrustedByProtectedRefs(state: ClusterState, command: SubmitCommand, by: Caller): boolean {
   if (hasLocalChanges(command.spec)) return false;
-  const hasOwnRef = isOfPipeline(state, command) || isCiJobOfLayer(state, command);
-  return isOfProtectedRef(command.spec) || !(hasOwnRef || isUnprotectedCaller(state, by));
+  return isOfProtectedRef(command.spec) || !(hasOwnRef(state, command) || isUnprotectedCaller(state, by));
 }

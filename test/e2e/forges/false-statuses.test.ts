@@ -247,11 +247,21 @@ describe(
         expect(await repo.verdictOf(commit, `quorate / ${name} (push)`)).toBe('failure');
     });
 
-    it('keeps the variables of the rule that an earlier failed push has matched', async () => {
-      const rules = [{ changes: ['result'], variables: { FILE: 'result' } }, { variables: { FILE: '.gitlab-ci.yml' } }];
-      const repo = await connectNew(cluster(), gitea, 'suites', { check: { script: 'grep pass $FILE', rules } });
-      expect(await repo.verdictOf(repo.push('main', { result: 'fail' }))).toBe('failure');
-      expect(await repo.verdictOf(repo.push('main', { README: '' }))).toBe('failure');
+    it('gets further jobs for the changes of earlier pushes, but keeps its own as they are', async () => {
+      const changes = ['*.md'];
+      const skipping = {
+        script: 'test "$SKIP" || grep pass result',
+        rules: [{ changes, variables: { SKIP: '1' } }, { when: 'always' }],
+      };
+      const include = [{ local: 'full.yml' }, { local: 'docs.yml', rules: [{ changes }] }];
+      const repo = await connectNew(cluster(), gitea, 'suites', { include, skipping });
+      const commit = repo.push('main', {
+        result: 'fail',
+        'full.yml': JSON.stringify({ included: { script: 'grep pass result' } }),
+        'docs.yml': JSON.stringify({ included: { script: 'true' }, spelling: { script: 'false' } }),
+      });
+      for (const name of ['skipping', 'included', 'spelling'])
+        expect(await repo.verdictOf(commit, `quorate / ${name} (push)`)).toBe('failure');
     });
 
     it('runs all jobs again if its branch returns to it while its first pipeline runs', async () => {

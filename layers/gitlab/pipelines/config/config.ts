@@ -45,11 +45,12 @@ export interface PipelineConfigRequest {
   /** The variables for the locations of includes and for `expand_vars`. Private variables are left out. */
   readonly variables: ReadonlyMap<string, string>;
   /**
-   * Returns whether the `rules` of an include allow it.
+   * Returns whether the `rules` of an include allow it. With `first`, it is merged before the others, so that it
+   * overrides nothing.
    * @param repository the repository of the including file, in which `exists` searches
    * @throws Rejection for an invalid rule
    */
-  readonly allowsInclude: (rules: readonly JsonMap[], repository: RepositoryFiles) => Promise<boolean>;
+  readonly allowsInclude: (rules: readonly JsonMap[], repository: RepositoryFiles) => Promise<boolean | 'first'>;
 }
 
 /** The files of a project at one commit or in a working copy. Paths are relative to its root, with `/` in between. */

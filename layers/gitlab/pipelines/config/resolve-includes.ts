@@ -64,6 +64,8 @@ const INCLUDE_SCHEMA = {
 interface Inclusion {
   readonly file: ConfigFile;
   readonly inputs: GivenInputs;
+  /** Whether it is merged before the other includes of its file. */
+  readonly isFirst?: boolean;
 }
 
 interface IncludeEntry extends Include {
@@ -123,19 +125,25 @@ class FileLoader {
     const entries = itemsOf(childOf(owner, 'include')).filter((entry) => !isNull(entry));
     const used = entries.map(async (entry) => {
       const inclusions = await locateRejection(entry.at, () => this.#find(entry, origin));
-      return awaitAll(inclusions.map(use));
+      return awaitAll(inclusions.map(async (one) => ({ rank: one.isFirst ? 0 : 1, result: await use(one) })));
     });
-    return (await awaitAll(used)).flat();
+    const ranked = (await awaitAll(used)).flat();
+    return ranked.toSorted((a, b) => a.rank - b.rank).map(({ result }) => result);
   }
 
   async #find(entry: Tree, origin: Origin | null): Promise<readonly Inclusion[]> {
     const { rules, inputs, ...include } = readInclude(entry, this.#request.variables);
-    if (rules !== null && !(await this.#request.allowsInclude(rules, origin?.repository ?? NO_FILES))) return [];
+    const allowed = rules === null || (await this.#request.allowsInclude(rules, origin?.repository ?? NO_FILES));
+    if (allowed === false) return [];
     // Count one file before `findIncluded` may fetch a project, so that the limit also caps the number of fetches.
     this.#countFiles(1, entry.at);
     const files = await findIncluded(include, origin, this.#request);
     this.#countFiles(files.length - 1, entry.at);
-    return files.map((file) => ({ file, inputs: { values: inputs, at: entry.at, form: 'typed' } }));
+    return files.map((file) => ({
+      file,
+      inputs: { values: inputs, at: entry.at, form: 'typed' },
+      isFirst: allowed === 'first',
+    }));
   }
 
   #countFiles(count: number, at: Position): void {

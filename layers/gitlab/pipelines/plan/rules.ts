@@ -1,5 +1,5 @@
 import type { Variables } from '../../rules/job/variables.ts';
-import type { Config, KeyPath, RepositoryFiles } from '../config/config.ts';
+import type { Config, KeyPath, PipelineConfigRequest, RepositoryFiles } from '../config/config.ts';
 import { type Expression, parseExpression, UnknownValue } from '../variables/expression.ts';
 import { type Findings, formatFileAndLine } from './findings.ts';
 import { type FileCondition, fileConditionOf, type Rule } from './keywords.ts';
@@ -45,8 +45,8 @@ export function decideByRules(
 }
 
 /**
- * Decides with all changes that are still untested, as if they had come in one push. If that would exclude the job or
- * allow its failure, and the event's own changes would not, these decide.
+ * Decides with the changes of the event itself, as GitLab does. The changes that earlier pushes have left untested can
+ * only add a job, or make its failure count.
  */
 export async function strictestDecision<Context extends RuleContext>(
   context: Context,
@@ -56,7 +56,7 @@ export async function strictestDecision<Context extends RuleContext>(
   const withEarlier = await decide(context);
   if (ofOwnChanges === null) return withEarlier;
   const own = await decide({ ...context, conditions: ofOwnChanges });
-  return weightOf(own) > weightOf(withEarlier) ? own : withEarlier;
+  return weightOf(withEarlier) > weightOf(own) ? withEarlier : own;
 }
 
 function weightOf(decision: InclusionDecision): number {
@@ -98,6 +98,16 @@ export function includedWithoutRule(reason: string): Inclusion {
  * @throws Rejection
  */
 export async function allowsInclude(
+  conditions: Conditions,
+  rules: readonly Rule[],
+  variables: Variables,
+): ReturnType<PipelineConfigRequest['allowsInclude']> {
+  const withEarlier = await allowsByFirstMatch(conditions, rules, variables);
+  if (conditions.ofOwnChanges === null) return withEarlier;
+  return (await allowsByFirstMatch(conditions.ofOwnChanges, rules, variables)) || (withEarlier && 'first');
+}
+
+async function allowsByFirstMatch(
   conditions: Conditions,
   rules: readonly Rule[],
   variables: Variables,
