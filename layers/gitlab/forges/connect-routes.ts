@@ -14,6 +14,7 @@ import { connectRepository, disconnectRepository, readRepository } from '../api/
 import { type ConnectedRepositoryView, type repositoryRequest, toRepositoryView } from '../api/repository-view.ts';
 import {
   forgeSecretsName,
+  nameOfRepository,
   type Repository,
   type RepositoryAddress,
   serverOfRepository,
@@ -83,6 +84,8 @@ async function connect(
     id,
     project,
     ...address,
+    // Rules compare `CI_PROJECT_PATH`, so it must be spelled as at the forge.
+    url: `${serverOfRepository(address)}/${nameOfRepository({ url: ownUrl })}`,
     ownUrl: shorten(ownUrl),
     ownId: String(ownId),
     host,

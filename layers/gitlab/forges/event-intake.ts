@@ -132,7 +132,9 @@ export class EventIntake {
     }
     assert(seen !== null, 'an accepted ref exists');
     await this.#includeSourceBranch(seen);
-    await this.#advance(event, head?.event ?? null, this.#stepFor(repository, event, seen, judgement.before, head));
+    const variables = { ...(await this.#openRequestsOf(repository, event, seen, signal)), ...seen.variables };
+    const step = this.#stepFor(repository, event, { ...seen, variables }, judgement.before, head);
+    await this.#advance(event, head?.event ?? null, step);
     const untested = findUntestedRefs(replica.state, this.#id);
     if (untested.some(({ commit }) => commit === seen.position.commit)) this.#pollAt = -Infinity;
   }
@@ -202,7 +204,7 @@ export class EventIntake {
     const others = trust === 'fork' ? [repository] : this.#tables.repositories.by.project.of(project).from();
     const isOfPush = isOfForge(event) && parseRef(event.ref).kind !== 'pullRequest';
     const none = '0'.repeat(position.commit.length);
-    const previous = (last === position.commit ? before : last) ?? none;
+    const previous = (last === position.commit ? (event.movedFrom ?? before) : last) ?? none;
     const preparation: Preparation = {
       project,
       url,
@@ -218,7 +220,6 @@ export class EventIntake {
         CI_COMMIT_REF_PROTECTED: String(trust === 'protected'),
         CI_COMMIT_BEFORE_SHA: isOfPush ? previous : none,
         ...(isOfPush && { CI_COMMIT_PASSED_SHA: before ?? none }),
-        ...this.#openRequestsOf(repository, position.branches?.source ?? seen.variables['CI_COMMIT_BRANCH']),
         ...seen.variables,
       },
       variables: event.variables ?? {},
@@ -234,15 +235,26 @@ export class EventIntake {
     };
   }
 
-  /** Returns the variable that names the open pull requests of a branch, if it has any. */
-  #openRequestsOf(repository: Repository, branch: string | undefined): VariableValues {
-    const names = this.#tables.repositoryHeads.by.pullRequests
-      .of(repository.id)
-      .from()
-      .filter(({ branches }) => branches?.source === branch)
-      .map(({ ref }) => `${nameOfRepository(repository)}!${ref.replaceAll(/\D/g, '')}`)
-      .take(OPEN_REQUESTS_NAMED)
-      .toArray();
+  /**
+   * Returns the variable that names the open pull requests of an event's branch, if it has any. Rules skip a push for
+   * their sake, so the forge must confirm each.
+   * @throws OutsideFailure
+   */
+  async #openRequestsOf(
+    repository: Repository,
+    { ref }: EventWithRef,
+    seen: SeenRef,
+    signal: AbortSignal,
+  ): Promise<VariableValues> {
+    const forge = this.#context.forges.clientOf(repository);
+    const branch = seen.position.branches?.source ?? seen.variables['CI_COMMIT_BRANCH'];
+    const numberOf = (request: string): number => Number(request.replaceAll(/\D/g, ''));
+    const numbers = seen.position.branches === undefined ? [] : [numberOf(ref)];
+    for (const head of this.#tables.repositoryHeads.by.pullRequests.of(repository.id).from().toArray()) {
+      if (head.branches?.source !== branch || head.ref === ref || numbers.length >= OPEN_REQUESTS_NAMED) continue;
+      if ((await forge.openPullRequest(numberOf(head.ref), signal)) !== null) numbers.push(numberOf(head.ref));
+    }
+    const names = numbers.map((number) => `${nameOfRepository(repository)}!${number}`);
     return names.length === 0 ? {} : { CI_OPEN_MERGE_REQUESTS: names.join(',') };
   }
 

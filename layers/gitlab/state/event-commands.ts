@@ -280,9 +280,11 @@ function acceptEvent(
   waiting: RepositoryEvent | undefined,
 ): CommandResult {
   const { position, before } = step;
-  const event = { ...received, commit: position.commit, ...(before !== null && { before }) };
+  const { repositoryHeads } = changes.state.of(GitlabTables);
+  const { commit } = position;
+  const movedFrom = repositoryHeads.get(headKey(received))?.commit ?? commit;
+  const event = { ...received, commit, ...(before !== null && { before }), ...(movedFrom !== commit && { movedFrom }) };
   if (isOfForge(event)) {
-    const { repositoryHeads } = changes.state.of(GitlabTables);
     const head = { ...position, repository: repository.id, project: event.project, ref: event.ref, event: event.id };
     const full = refuseMoreRefs(changes.state, repository, repositoryHeads.has(headKey(head)) ? 0 : 1);
     if (full !== null) return failEvent(changes, repository, event, full);

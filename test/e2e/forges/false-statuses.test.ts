@@ -181,7 +181,8 @@ describe(
     });
 
     it('is prepared once a setting that no machine meets is corrected', async () => {
-      const repo = await connectNew(cluster(), gitea, 'mistyped', { check: CHECK }, ['--constraint', 'os == linuxx']);
+      const check = { script: 'true', except: { changes: ['result'] } };
+      const repo = await connectNew(cluster(), gitea, 'mistyped', { check }, ['--constraint', 'os == linuxx']);
       const commit = repo.push('main', { other: '' });
       await waitUntil('its job', async () => (await repo.events()).find(({ state }) => state === 'preparing') ?? null);
       const args = ['repo', 'connect', `${gitea.url}/${repo.name}`, '--constraint', 'os == linux', '--json'];
@@ -262,6 +263,20 @@ describe(
       });
       for (const name of ['skipping', 'included', 'spelling'])
         expect(await repo.verdictOf(commit, `quorate / ${name} (push)`)).toBe('failure');
+    });
+
+    it('knows its own pull request, and the name of its repository as the forge spells it', async () => {
+      const rules = [{ if: '$CI_OPEN_MERGE_REQUESTS == "dev/spelled!1" && $CI_MERGE_REQUEST_IID' }];
+      const repo = await connectNew(cluster(), gitea, 'spelled', { lint: CHECK, review: { script: 'false', rules } });
+      await repo.quorate(['repo', 'disconnect', repo.name, '--force', '--json']);
+      const args = ['repo', 'connect', `${gitea.url}/Dev/Spelled`, '--cpu', '0.1', '--json'];
+      await repo.quorate(args, `${await gitea.createToken('typed')}\n`);
+      const commit = repo.push('change', { other: '' });
+      await waitUntil('the pull request', () =>
+        gitea.ask(`POST /repos/${repo.name}/pulls`, { head: 'change', base: 'main', title: 'Change' }),
+      );
+      const hasFailed = async () => (await gitea.statusesOf(repo.name, commit))['quorate'] === 'failure' || null;
+      await waitUntil('the failure', hasFailed, { timeoutMs: 120_000 });
     });
 
     it('runs all jobs again if its branch returns to it while its first pipeline runs', async () => {

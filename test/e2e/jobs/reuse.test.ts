@@ -647,13 +647,15 @@ describe('reuse', needs('sandboxes'), () => {
       '.gitlab-ci.yml': JSON.stringify({
         variables: { QUORATE_REUSE_SYSTEM: 'base' },
         emptied: { variables: { QUORATE_INPUTS: '!$UNSET/**' }, script: 'cat a' },
+        nested: { variables: { LIST: '!./$FOLDER', FOLDER: '$UNSET/', QUORATE_INPUTS: '$LIST' }, script: 'cat a' },
+        optional: { variables: { SKIPPED: 'b', QUORATE_INPUTS: 'a $UNSET !$SKIPPED' }, script: 'cat a' },
         kid: { trigger: { include: 'child.yml', strategy: 'depend' } },
       }),
       'child.yml': JSON.stringify({ hooked: { variables: { QUORATE_INPUTS: 'a' }, hooks, script: 'true' } }),
       a: '1',
     });
     await pipeline(path);
-    expect((await pipeline(path)).ran).toEqual(['emptied', 'kid > hooked']);
+    expect((await pipeline(path)).ran).toEqual(['emptied', 'nested', 'kid > hooked']);
   });
 
   it('does not bring back a result of the other section when a later run is deleted', async () => {

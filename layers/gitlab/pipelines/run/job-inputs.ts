@@ -127,10 +127,17 @@ function whyMustRun({ job, artifactsFrom, producers, environmentAbove }: DueJob,
 
 /** An unset variable in `!$FOLDER/**` would leave out other files than meant, and a test runner may pass without them. */
 function findEmptyExclusion(variables: Variables): string | null {
-  const exclusions = variables.get(INPUTS)?.value.match(/(?<!\S)!\S+/g) ?? [];
-  const references = exclusions.flatMap((entry) => entry.match(/\$\w+|\$\{\w+\}/g) ?? []);
-  const empty = references.find((reference) => variables.expand(reference) === '');
-  return empty === undefined ? null : `it leaves out files by ${empty}, which is empty`;
+  const withEmptyKept = (text: string, above: readonly string[]): string =>
+    text.replaceAll(/\$(\w+)|\$\{(\w+)\}/g, (reference, plain?: string, braced?: string) => {
+      const key = plain ?? braced ?? '';
+      const isEmpty = variables.expand(reference).trim() === '';
+      return isEmpty || above.includes(key)
+        ? reference
+        : withEmptyKept(variables.get(key)?.value ?? '', [...above, key]);
+    });
+  // A child pipeline gets the variables of its parent expanded, so there only the result shows it.
+  const [found] = /(?<!\S)!(?:\S*\$\S+|\/?(?!\S)|\/\*\*?(?:\/\*)?(?!\S))/.exec(withEmptyKept(`$${INPUTS}`, [])) ?? [];
+  return found === undefined ? null : `a variable in ${found} is empty`;
 }
 
 /**

@@ -31,6 +31,8 @@ export interface RepositoryEvent {
   readonly commit: string | null;
   /** The commit with which `rules:changes` compares a push. It is absent if all files count as changed. */
   readonly before?: string;
+  /** The commit from which the event has moved its ref, if the cluster knew one. */
+  readonly movedFrom?: string;
   /** The variables of a manual run. */
   readonly variables?: VariableValues;
   /** Who has approved or retried the event. */
