@@ -14,6 +14,7 @@ import type { QuorateClient } from '../../../src/client/client.ts';
 import type { ConnectedRepositoryView } from '../api/repository-view.ts';
 import { OVERALL_CONTEXT } from '../rules/forges/commit-statuses.ts';
 import type { REPO } from './repo-commands.ts';
+import { serverOfRepository } from '../rules/forges/repository.ts';
 
 type Options = OptionsOf<typeof REPO.subcommands.connect>;
 
@@ -26,12 +27,15 @@ export async function connectRepository(context: ActionContext, url: string, opt
   const client = connect(context, options);
   const { project } = await client.pipelines.settings({ project: options.project });
   const { items } = await client.call('GET /v1/repositories', { query: { project } });
-  const known = items.find((one) => one.url.toLowerCase() === url.replace(/(?:\.git)?\/?$/, '').toLowerCase());
+  const named = { url: url.replace(/(?:\.git)?\/?$/, '').toLowerCase() };
+  // The repository may have been renamed. Its forge reaches the cluster at the same address in any case.
+  const atForge = items.filter((one) => serverOfRepository(one).toLowerCase() === serverOfRepository(named));
+  const known = atForge.find((one) => one.url.toLowerCase() === named.url) ?? atForge[0];
   const token = (await readSecretValue(context, 'Token of the forge: ')).trim();
   const ca = options.ca === undefined ? undefined : await readText(options.ca, context.stdin, 'bodyBytes');
   const { forge, clusterUrl = known?.clusterUrl ?? client.url, images, forkPool, forkNetwork } = options;
   const { queue, isolation, cpu, memory, constraint, protectedTag } = options;
-  const resources = { ...known?.settings.job?.resources, ...omitUndefined({ cpu, memory }) };
+  const resources = omitUndefined({ cpu, memory });
   const job = omitUndefined({ queue, isolation, resources, constraints: constraint && [...constraint] });
   const settings = omitUndefined({
     job,

@@ -77,7 +77,8 @@ async function connect(
   const id = known?.id ?? newId();
   const webhookSecret = (known && forges.secretsOf(known))?.webhookSecret ?? randomBytes(32).toString('hex');
   const sealed = sealer.seal(forgeSecretsName(id), JSON.stringify({ token, webhookSecret }));
-  const job = { ...known?.settings.job, ...settings.job };
+  const resources = { ...known?.settings.job?.resources, ...settings.job?.resources };
+  const job = { ...known?.settings.job, ...settings.job, resources };
   const merged = JSON.parse(JSON.stringify({ ...known?.settings, ...settings, job })) as Repository['settings'];
   const command = {
     kind: 'connectRepository',

@@ -51,7 +51,11 @@ describe(
       const token = await gitea.createToken('renamer');
       const connected = await repo.quorate(['repo', 'connect', `${gitea.url}/${name}`, '--json'], `${token}\n`);
       expect(connected.code, connected.stderr).toBe(0);
-      expect(JSON.parse(connected.stdout).repository).toMatchObject({ id: repo.id, name });
+      expect(JSON.parse(connected.stdout).repository).toMatchObject({
+        id: repo.id,
+        name,
+        settings: { job: { resources: { cpu: 0.1 } } },
+      });
       const status = async () => (await gitea.statusesOf(name, commit))['quorate'] === 'failure' || null;
       await waitUntil('the failure', status, { timeoutMs: 120_000 });
     });
