@@ -20,6 +20,7 @@ export interface Author extends Rights {
   readonly job?: Enclosure & {
     readonly depth: number;
     readonly ofProtectedRef?: true;
+    readonly belowProtectedRef?: true;
     readonly hasLocalChanges?: true;
     /** The environment of the deployment that the job is, or is a part of. */
     readonly deployment?: string;

@@ -240,6 +240,8 @@ export interface JobBase {
   readonly hasProtectedResults?: true;
   /** Set if the job that submitted it asked for reuse, or has this field itself. */
   readonly belowReusableJob?: true;
+  /** Set from level 6 if a job of a protected ref has started it or waits for it, also through other jobs or pipelines. */
+  readonly belowProtectedRef?: true;
   /** The environment of the deployment that the job's parent, its `awaitedBy` or its group's creator is a part of. */
   readonly deploymentAbove?: string;
   /** Set if the job belongs to the pipeline of a connected repository, or descends from a job that does. */

@@ -54,6 +54,7 @@ export interface Submission {
   readonly inCi?: true;
   readonly hasProtectedResults?: true;
   readonly belowReusableJob?: true;
+  readonly belowProtectedRef?: true;
   readonly deploymentAbove?: string;
   readonly trust?: RefTrust;
   readonly priorityScope?: 'project';
@@ -426,6 +427,7 @@ function baseOf(job: Job, now: Moment) {
     ...(job.reuse && { reuse: job.reuse }),
     ...(job.hasProtectedResults && { hasProtectedResults: job.hasProtectedResults }),
     ...(job.belowReusableJob && { belowReusableJob: job.belowReusableJob }),
+    ...(job.belowProtectedRef && { belowProtectedRef: job.belowProtectedRef }),
     ...(job.deploymentAbove !== undefined && { deploymentAbove: job.deploymentAbove }),
     ...(job.trust && { trust: job.trust }),
   };

@@ -74,3 +74,8 @@ export function systemAt(
   const system = labels[SYSTEM_LABEL];
   return system === undefined ? null : `${platform} ${system}`;
 }
+
+/** Returns the part of a result of `systemAt` that a job with an image depends on. */
+export function platformIn(system: string): string {
+  return system.replace(/ .*/s, '');
+}

@@ -3,6 +3,7 @@ import { shortText, stringParsedBy } from '../base/fields.ts';
 import type { JobId } from '../base/ids.ts';
 import { LIMITS } from '../base/limits.ts';
 import { parseDuration } from '../base/units.ts';
+import type { JobSpec } from './spec.ts';
 
 /**
  * A job that asks for `reuse` does not run if an equal job has succeeded. Two jobs are equal if they have the same key
@@ -99,6 +100,9 @@ export interface ResultKey {
   readonly secretsVersion: number;
 }
 
+/** The fields of a child's spec that choose its machine. */
+export type ChildNeeds = Pick<JobSpec, 'constraints' | 'resources' | 'isolation' | 'image'>;
+
 /** The outcome of the look-up of a job. */
 export type JobReuse =
   | {
@@ -114,4 +118,6 @@ export type JobReuse =
       readonly key?: ResultKey;
       /** Set if the job may have seen something that its key does not cover. */
       readonly isTainted?: true;
+      /** The distinct needs of its children. A hit needs a machine with the job's system for each. */
+      readonly children?: readonly ChildNeeds[];
     };

@@ -1,12 +1,9 @@
 import { hash } from 'node:crypto';
 import { Rejection } from '../../../src/base/errors.ts';
 import type { JobId } from '../../../src/base/ids.ts';
-import { LIMITS } from '../../../src/base/limits.ts';
 import { type BlobName, formatName, parseName } from '../../../src/content/cas/digest.ts';
 import { clusterImage, isClusterOnly, mirroredImage } from '../../../src/content/images/image-name.ts';
-import { isOfProtectedRef } from '../../../src/jobs/caches.ts';
 import { isFinal, type Job } from '../../../src/jobs/job.ts';
-import { hasLocalChanges } from '../../../src/jobs/ref-trust.ts';
 import { keyText } from '../../../src/jobs/reuse-key.ts';
 import type { KeyFacts, ResultKey } from '../../../src/jobs/reuse.ts';
 import { type ClusterState, memoryRuleOf } from '../../../src/state/index.ts';
@@ -27,7 +24,7 @@ export interface JobKeysDependencies {
 }
 
 const LOST_PROTECTION =
-  'it works for a job of a protected ref, but is not protected: its pipeline has another ref, or a job lacks `access: project`';
+  'it works for a job of a protected ref, but is not protected: its pipeline has another ref or local changes, or a job lacks `access: project`';
 
 /** Computes the keys of jobs whose dependencies have ended. */
 export class JobKeys {
@@ -46,6 +43,8 @@ export class JobKeys {
         'notSupported',
         'the job of a schedule gets the time at which it is due, so no other is equal',
       );
+    // It would get the results of unprotected refs.
+    if (job.belowProtectedRef && !job.hasProtectedResults) throw new Rejection('notSupported', LOST_PROTECTION);
     // These values are read before the first await, so that they belong to one state.
     const moment = { readAt: applier.applied, secretsVersion: secretsVersionOf(state, job) };
     const secrets = Object.fromEntries(
@@ -56,28 +55,8 @@ export class JobKeys {
       Promise.all((spec.inputs?.outputsOf ?? []).map(({ job: id, path }) => this.#outputsOf(id, path))),
       Promise.all(imagesWantedBy(job).map((image) => this.#withDigest(image, plan.project))),
     ]);
-    if (await this.#hasLostProtection(job)) throw new Rejection('notSupported', LOST_PROTECTION);
     const facts: KeyFacts = { outputs, images, secrets, memoryRule, version: spec.commandLine ? VERSION : null };
     return { hash: hash('sha256', keyText(spec, facts)), facts, ...moment };
-  }
-
-  /** Whether a job works for a protected ref, but would get the results of unprotected ones. */
-  async #hasLostProtection(job: Job): Promise<boolean> {
-    if (job.hasProtectedResults) return false;
-    const { jobs, replica } = this.#dependencies;
-    let { plan } = job;
-    for (let depth = 0; depth <= LIMITS.childDepth; depth += 1) {
-      const starter = plan.group === null ? undefined : replica.state.groups.get(plan.group)?.rights?.job;
-      if (starter?.ofProtectedRef && !starter.hasLocalChanges) return true;
-      const id = plan.parent ?? plan.awaitedBy;
-      const above = id === undefined ? null : await jobs.find(id);
-      // A parent that is no longer kept may have been protected.
-      if (above === null) return plan.parent !== null;
-      if (isOfProtectedRef(above.spec) && !hasLocalChanges(above.spec)) return true;
-      plan = above.plan;
-    }
-    // The jobs name each other in `awaitedBy`.
-    return true;
   }
 
   #fingerprint(project: string, name: string): string {

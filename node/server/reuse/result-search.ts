@@ -5,9 +5,11 @@ import { parseName } from '../../../src/content/cas/digest.ts';
 import { type EndedAttempt, type FinalJob, isFinal, type Job, keptUntil } from '../../../src/jobs/job.ts';
 import { depthOf } from '../../../src/jobs/nesting.ts';
 import { keepOutputsUntil } from '../../../src/jobs/outputs-retention.ts';
+import { planOf } from '../../../src/jobs/plan.ts';
 import {
   dependsOnMachine,
   maxAgeMsOf,
+  platformIn,
   systemAt,
   wantsFreshResult,
   whyNotReusable,
@@ -96,7 +98,7 @@ export class ResultSearch {
     if (earlier.state !== 'succeeded' || attempt === undefined) return 'unsuccessful';
     if (this.#dependencies.now() - earlier.finalAt > maxAgeMsOf(job.spec)) return 'tooOld';
     await this.#untilSystemsAreKnown(job, attempt.system);
-    if (!this.#couldRunOn(job, attempt.system)) return 'otherSystem';
+    if (![job, ...childrenOf(job, earlier)].every((one) => this.#couldRunOn(one, attempt.system))) return 'otherSystem';
     const log = attempt.silent ? null : await this.#findLog(earlier, attempt);
     const isComplete = (attempt.silent === true || log !== null) && !attempt.outputsLost && !attempt.logLost;
     if (!isComplete || !(await this.#keepContent(job, earlier, attempt, log))) return 'evicted';
@@ -123,8 +125,9 @@ export class ResultSearch {
    * Whether the job could run on this system now. While no runner suits the job, as when its pool is empty, the
    * platform is taken to be the same unless the active pools, or else the absent machines, have another. The files of a future machine are not known.
    */
-  #couldRunOn({ spec, plan }: Job, system: string | undefined): boolean {
-    if (system === undefined) return false;
+  #couldRunOn({ spec, plan }: Pick<Job, 'spec' | 'plan'>, ofResult: string | undefined): boolean {
+    if (ofResult === undefined) return false;
+    const system = dependsOnMachine(spec) ? ofResult : platformIn(ofResult);
     const { state } = this.#dependencies.replica;
     // A drained machine gets no job, so its system says nothing about the result.
     const isReady = (runner: RunnerRecord): boolean => runner.state === 'ready';
@@ -172,6 +175,15 @@ export class ResultSearch {
       throw error;
     }
   }
+}
+
+/** Returns the children that a job would start, as far as their machines are concerned. */
+function childrenOf({ spec: { command, project, reuse } }: Job, earlier: Job): readonly Pick<Job, 'spec' | 'plan'>[] {
+  const all = earlier.reuse?.kind === 'miss' ? (earlier.reuse.children ?? []) : [];
+  return all.map((needs) => {
+    const spec = { command, ...(project && { project }), ...(reuse && { reuse }), ...needs };
+    return { spec, plan: planOf(spec) };
+  });
 }
 
 /**

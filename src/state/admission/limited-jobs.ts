@@ -112,6 +112,7 @@ function rightsOfParent(state: ClusterState, creator: Job, project: string): Aut
     ...(secrets && { secrets }),
     ...(inCi && { inCi }),
     ...(clusterHas(state, 'protectedRefs') && isOfProtectedRef(spec) && { ofProtectedRef: true as const }),
+    ...(creator.belowProtectedRef && { belowProtectedRef: true as const }),
     ...(clusterHas(state, 'repositories') && hasLocalChanges(spec) && { hasLocalChanges: true as const }),
   };
   return { scopes: [], grants: [{ ...grant, ...(limits ?? NO_LIMITS) }], job };

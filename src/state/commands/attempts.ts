@@ -30,7 +30,7 @@ import { POOL_LABEL } from '../../matching/worker.ts';
 import { isAttemptEnd, isOutputs, isPlacement } from '../admission/field-checks.ts';
 import { withNextMemory } from '../jobs/out-of-memory.ts';
 import { taintedIfOutdated } from '../jobs/result-keys.ts';
-import { taintAncestors, taintAncestorsUnlessCovered } from '../jobs/reusable-parents.ts';
+import { accountForChild, taintAncestors } from '../jobs/reusable-parents.ts';
 import { devicesFor } from '../placement/held-devices.ts';
 import { asHost, checkLoan, hostsOf } from '../placement/lending.ts';
 import { checkPlacement, checkSuccession, currentAllocation, refuseAtWorker } from '../placement/placement.ts';
@@ -144,7 +144,7 @@ export const ended = defineLogCommand({
     const rules = levelHas(level, 'retryRules') ? 'current' : 'level1';
     const next = endJob(job, report, changes.now, rules);
     const result = putStep(changes, job, isJob(next) && next !== job ? taintedIfOutdated(changes.state, next) : next);
-    if (result.ok && next !== job) taintAncestorsUnlessCovered(changes, job);
+    if (result.ok && next !== job) accountForChild(changes, job);
     if (result.ok && job.belowReusableJob && end.outcome === 'succeeded' && ranOutOfMemory(end))
       taintAncestors(changes, job);
     if (result.ok) pauseIfMachineFailed(changes, job, report);
@@ -182,7 +182,7 @@ export function putStep(changes: ChangeSet, before: Job, next: Job | Refusal): C
 
 function putAssigned(changes: ChangeSet, before: QueuedJob, assigned: LiveJob): CommandResult {
   changes.putJob(before, assigned);
-  taintAncestorsUnlessCovered(changes, assigned);
+  accountForChild(changes, assigned);
   return DONE;
 }
 

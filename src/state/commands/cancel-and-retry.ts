@@ -98,6 +98,7 @@ const isFinalJob = shape({
   inCi: optional(oneOf(true)),
   hasProtectedResults: optional(oneOf(true)),
   belowReusableJob: optional(oneOf(true)),
+  belowProtectedRef: optional(oneOf(true)),
   deploymentAbove: optional(isString),
   trust: optional(oneOf(...REF_TRUSTS)),
   traceparent: optional(isTraceparent),

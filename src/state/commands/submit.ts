@@ -37,7 +37,7 @@ import {
   repeatedLine,
   repeatedRequest,
 } from '../jobs/idempotency.ts';
-import { taintAncestorsUnlessCovered, withImagesOfParent } from '../jobs/reusable-parents.ts';
+import { accountForChild, withImagesOfParent } from '../jobs/reusable-parents.ts';
 import { devicesFor } from '../placement/held-devices.ts';
 import { checkPlacement, nothingWaitsAhead } from '../placement/placement.ts';
 import type { ChangeSet, CommandResult } from '../tables/change-set.ts';
@@ -129,7 +129,7 @@ export function submitAs(changes: ChangeSet, command: SubmitCommand, by: Caller,
   state.cluster = { ...withoutPastRestarts(cluster, changes.now.at), submissions: job.sequence };
   const admitted = placeAtOnce(changes, changes.admit(null, job), command.placement);
   changes.putJob(null, admitted);
-  taintAncestorsUnlessCovered(changes, admitted);
+  accountForChild(changes, admitted);
   return { ok: true, job: id };
 }
 
@@ -171,7 +171,7 @@ function createJob(
       mayUseProtection(state, { ...origin, spec }) &&
       isTrustedByProtectedRefs(state, { ...command, spec }, by) && { hasProtectedResults: true }),
     ...(by.kind === 'job' && isWithinReusableJob(by.job) && { belowReusableJob: true }),
-    ...deploymentAbove(state, plan),
+    ...marksFromAbove(state, plan),
     ...(traceparent !== undefined && { traceparent }),
   };
   return meetDependencies(submitJob(submission, now), related.outcomes, now);
@@ -181,13 +181,22 @@ function isOfPipeline({ groups }: ClusterState, { keyScope, spec: { group } }: S
   return keyScope === 'group' && group !== undefined && groups.get(group)?.pipeline === true;
 }
 
-function deploymentAbove(state: ClusterState, { parent, awaitedBy, group }: Job['plan']): Pick<Job, 'deploymentAbove'> {
+/** Returns what a job inherits from its parent, the job that waits for it, or the job that has started its pipeline. */
+function marksFromAbove(
+  state: ClusterState,
+  { parent, awaitedBy, group }: Job['plan'],
+): Pick<Job, 'deploymentAbove' | 'belowProtectedRef'> {
   if (!clusterHas(state, 'debugCopies')) return {};
   const id = parent ?? awaitedBy;
   const above = id === undefined ? undefined : state.jobs.get(id);
   const author = group === null ? undefined : state.groups.get(group)?.rights?.job;
   const environment = (above && deploymentAround(above)) ?? author?.deployment;
-  return environment === undefined ? {} : { deploymentAbove: environment };
+  const isBelowJob = above !== undefined && (above.belowProtectedRef === true || isOfProtectedRef(above.spec));
+  const isBelowAuthor = author?.belowProtectedRef === true || author?.ofProtectedRef === true;
+  return {
+    ...(environment !== undefined && { deploymentAbove: environment }),
+    ...((isBelowJob || isBelowAuthor) && { belowProtectedRef: true }),
+  };
 }
 
 function meetDependencies(job: Job, outcomes: ReadonlyMap<JobId, FinalState>, now: Moment): Job {

@@ -31,7 +31,8 @@ export function isKeyCurrent(state: ClusterState, job: Job, { readAt, secretsVer
 /** Returns the job with a mark that keeps other jobs from reusing its result. A job without a key needs none. */
 export function tainted<Marked extends Job>(job: Marked): Marked {
   const { reuse } = job;
-  return reuse?.kind === 'miss' && reuse.key !== undefined ? { ...job, reuse: { ...reuse, isTainted: true } } : job;
+  if (reuse?.kind !== 'miss' || reuse.key === undefined || reuse.isTainted) return job;
+  return { ...job, reuse: { ...reuse, isTainted: true } };
 }
 
 /** Taints a job whose attempt ends, if that attempt may have seen something that its key does not cover. */

@@ -1,9 +1,9 @@
+import { canonicalJson } from '../../base/canonical-json.ts';
 import { imagesOf, withImageNames } from '../../jobs/isolation.ts';
 import type { Job, LiveJob } from '../../jobs/job.ts';
-import { resultKeyOf, systemAt } from '../../jobs/reusable-job.ts';
+import { platformIn, resultKeyOf, systemAt } from '../../jobs/reusable-job.ts';
+import type { ChildNeeds } from '../../jobs/reuse.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
-import { couldRun } from '../../matching/feasibility.ts';
-import { someRunnerCouldRun } from '../admission/planning.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { type ClusterState, isLive } from '../tables/state.ts';
 import { tainted } from './result-keys.ts';
@@ -13,6 +13,9 @@ import { tainted } from './result-keys.ts';
  * see, as it does for the jobs of a test run. Any other descendant may run, but taints the job.
  */
 
+/** How many distinct needs of children a job's record keeps. More taint the job. */
+const KINDS_OF_CHILDREN = 8;
+
 /** Returns the spec of a child in which the tags that its parent uses have the digests of the parent's key. */
 export function withImagesOfParent(parent: Job, child: JobSpec): JobSpec {
   const pinned = resultKeyOf(parent)?.facts.images;
@@ -21,10 +24,32 @@ export function withImagesOfParent(parent: Job, child: JobSpec): JobSpec {
   return withImageNames(child, (name) => pinned[ofParent.indexOf(name)] ?? name);
 }
 
-/** Taints the ancestors whose keys do not cover a job. Call this when the job is submitted, assigned and ends. */
-export function taintAncestorsUnlessCovered(changes: ChangeSet, job: Job): void {
-  const parent = job.belowReusableJob ? parentOf(changes.state, job) : undefined;
-  if (parent !== undefined) taintAncestors(changes, coversChild(changes.state, parent, job) ? parent : job);
+/**
+ * Taints the ancestors whose keys do not cover a job, and otherwise records its needs in its parent. Call this when the
+ * job is submitted, is assigned and ends.
+ */
+export function accountForChild(changes: ChangeSet, child: Job): void {
+  const parent = child.belowReusableJob ? parentOf(changes.state, child) : undefined;
+  if (parent === undefined) return;
+  const noted = coversChild(changes.state, parent, child) ? withNeedsOf(parent, child) : tainted(parent);
+  if (noted !== parent) changes.putJob(parent, { ...noted, index: changes.now.index });
+  taintAncestors(changes, parent);
+}
+
+function withNeedsOf(parent: Job, { spec: { constraints, resources, isolation, image } }: Job): Job {
+  const { reuse } = parent;
+  if (reuse?.kind !== 'miss' || reuse.isTainted) return parent;
+  const needs: ChildNeeds = {
+    ...(constraints && { constraints }),
+    ...(resources && { resources }),
+    ...(isolation && { isolation }),
+    ...(image && { image }),
+  };
+  const { children = [] } = reuse;
+  if (children.some((known) => canonicalJson(known) === canonicalJson(needs))) return parent;
+  return children.length < KINDS_OF_CHILDREN
+    ? { ...parent, reuse: { ...reuse, children: [...children, needs] } }
+    : tainted(parent);
 }
 
 /** Taints the unfinished ancestors of a job, because they may have used a result of it that cannot be trusted. */
@@ -48,17 +73,13 @@ function coversChild(state: ClusterState, parent: Job, child: Job): boolean {
   if (spec.reuse !== undefined || imagesOf(spec).some((name) => !name.includes('@'))) return false;
   if (spec.helper !== undefined && parent.spec.reuse?.system === undefined) return false;
   if (spec.commandLine && !parent.spec.commandLine) return false;
-  if (!isLive(child)) return true;
-  // A hit needs only a machine for the parent, and those to which the child is confined may have changed by then.
-  const isConfined = someRunnerCouldRun(state, parent.plan, (runner) => !couldRun(runner, child.plan));
-  return isLive(parent) && hasSystemOfParent(state, parent, child) && !isConfined;
+  return !isLive(child) || (isLive(parent) && hasSystemOfParent(state, parent, child));
 }
 
 /** Whether all that a child sees of its machine is a part of the system under which its parent's result is stored. */
 function hasSystemOfParent({ runners }: ClusterState, parent: LiveJob, child: LiveJob): boolean {
   const runner = runners.get(child.current.runner);
   const seen = runner && systemAt(runner, { ...child.spec, reuse: { ...parent.spec.reuse } });
-  // A child with an image sees only the platform, which is the first word of a system.
   const { system } = parent.current;
-  return system !== undefined && (seen === system || seen === system.split(' ')[0]);
+  return system !== undefined && (seen === system || seen === platformIn(system));
 }

@@ -577,7 +577,11 @@ describe('reuse', needs('sandboxes'), () => {
     const { pipeline } = await team();
     const always = { workflow: { rules: [{ when: 'always' }] } };
     const { path, commit, git } = await projectFolder({
-      '.gitlab-ci.yml': JSON.stringify({ outer: { script: 'quorate pipeline run --cpu 0.1 --file inner.yml' } }),
+      '.gitlab-ci.yml': JSON.stringify({ outer: { script: 'quorate pipeline run --cpu 0.1 --file middle.yml' } }),
+      'middle.yml': JSON.stringify({
+        ...always,
+        middle: { script: 'quorate pipeline resume $(quorate pipeline run --cpu 0.1 --detach --file inner.yml)' },
+      }),
       'inner.yml': JSON.stringify({ ...always, inner: { variables: { QUORATE_INPUTS: 'a' }, script: 'true' } }),
       a: '1',
     });
@@ -588,9 +592,9 @@ describe('reuse', needs('sandboxes'), () => {
     commit();
     git('switch', '--create', 'topic');
     await log();
-    expect(await log()).toContain('reused from');
+    expect(await log()).toContain('reused 1 of 1');
     git('switch', 'main');
-    expect(await log()).not.toContain('reused from');
+    expect(await log()).not.toContain('reused 1 of 1');
   });
 
   it('keeps no result of the retry of a failed job of a pipeline', async () => {

@@ -6,27 +6,32 @@ import { I1, R1, R2, register, submit, TestReplica } from '../../../src/builders
 import { resultKey, sourceAttempt } from '../../../src/reuse-builders.ts';
 
 it.each([
-  ['ready', { kind: 'hit' }],
-  ['draining', { kind: 'miss', miss: { cause: 'otherSystem' } }],
-] as const)('the only machine with the platform of a result is %s', async (state, outcome) => {
-  const replica = TestReplica.founded();
-  replica.system({ kind: 'raiseLevel', level: LATEST_LEVEL });
-  replica.system(register(R1, I1, undefined, { os: 'linux', arch: 'amd64' }));
-  replica.system(register(R2, I1, undefined, { os: 'linux', arch: 'arm64' }));
-  replica.local(submit(1, { spec: { reuse: { system: 'test' } } }));
-  replica.state.runners.set(R1, { ...replica.state.runners.get(R1)!, state });
+  ['ready', 'small', { kind: 'hit' }],
+  ['ready', 'big', { kind: 'miss', miss: { cause: 'otherSystem' } }],
+  ['draining', 'small', { kind: 'miss', miss: { cause: 'otherSystem' } }],
+] as const)(
+  'the only machine with the platform of a result is %s and small, and children need a %s one',
+  async (state, role, outcome) => {
+    const replica = TestReplica.founded();
+    replica.system({ kind: 'raiseLevel', level: LATEST_LEVEL });
+    replica.system(register(R1, I1, undefined, { os: 'linux', arch: 'amd64', role: 'small' }));
+    replica.system(register(R2, I1, undefined, { os: 'linux', arch: 'arm64', role: 'big' }));
+    replica.local(submit(1, { spec: { reuse: { system: 'test' } } }));
+    replica.state.runners.set(R1, { ...replica.state.runners.get(R1)!, state });
 
-  const key = resultKey();
-  const attempt = { ...sourceAttempt(), system: 'linux/amd64', silent: true };
-  const earlier = { ...replica.job(1), state: 'succeeded', finalAt: 0, past: [attempt] } as unknown as Job;
-  const search = new ResultSearch({
-    replica,
-    runs: { withKey: async () => ({ job: earlier, key }) },
-    jobs: { findWholeLog: async () => null },
-    content: { keepResult: async () => true },
-    startedAt: 0,
-    now: () => 0,
-    sleep: async () => {},
-  });
-  expect(await search.find(replica.job(1), key)).toMatchObject(outcome);
-});
+    const key = resultKey();
+    const attempt = { ...sourceAttempt(), system: 'linux/amd64', silent: true };
+    const reuse = { kind: 'miss', miss: { cause: 'new' }, key, children: [{ constraints: [`role == ${role}`] }] };
+    const earlier = { ...replica.job(1), state: 'succeeded', finalAt: 0, reuse, past: [attempt] } as unknown as Job;
+    const search = new ResultSearch({
+      replica,
+      runs: { withKey: async () => ({ job: earlier, key }) },
+      jobs: { findWholeLog: async () => null },
+      content: { keepResult: async () => true },
+      startedAt: 0,
+      now: () => 0,
+      sleep: async () => {},
+    });
+    expect(await search.find(replica.job(1), key)).toMatchObject(outcome);
+  },
+);

@@ -41,7 +41,6 @@ it.each([
   ['is like it', null, {}, {}, {}],
   ['sees other system files', 'tainted', {}, {}, OTHER_FILES],
   ['sees other files of a system that it has named', null, { reuse: { system: 'test' } }, {}, OTHER_FILES],
-  ['can run only on some of its machines', 'tainted', {}, { constraints: ['role == big'] }, { role: 'big' }],
   ['is in another project', 'tainted', {}, { project: 'other' }, {}],
   ['names a digest', null, {}, { image: PINNED }, OTHER_FILES],
   ['has its tag', null, { image: TAG }, { image: TAG }, OTHER_FILES],
@@ -62,4 +61,11 @@ it('a grandchild taints a job', () => {
   const { replica, submitChild } = family({}, {});
   submitChild(2, {});
   expect(whyNotReusable(replica.job(1))).toBe('tainted');
+});
+
+it('a job records each need of its children once', () => {
+  const constraints = ['role == big'];
+  const { replica } = family({}, { constraints }, { role: 'big' });
+  replica.reload();
+  expect(replica.job(1).reuse).toMatchObject({ children: [{ constraints, ...SMALL }] });
 });
