@@ -154,6 +154,6 @@ async function awaitSummary(client: QuorateClient, id: string): Promise<Result> 
   return {
     value: { pipeline },
     note,
-    exitCode: status === 'success' || status === 'skipped' ? EXIT.done : EXIT.failed,
+    exitCode: ['success', 'skipped', 'manual'].includes(status) ? EXIT.done : EXIT.failed,
   };
 }

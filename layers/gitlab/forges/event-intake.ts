@@ -204,7 +204,7 @@ export class EventIntake {
     const others = trust === 'fork' ? [repository] : this.#tables.repositories.by.project.of(project).from();
     const isOfPush = isOfForge(event) && parseRef(event.ref).kind !== 'pullRequest';
     const none = '0'.repeat(position.commit.length);
-    const previous = (last === position.commit ? (event.movedFrom ?? before) : last) ?? none;
+    const previous = event.movedFrom ?? (last === position.commit ? before : last) ?? none;
     const preparation: Preparation = {
       project,
       url,

@@ -283,6 +283,37 @@ describe(
       await waitUntil('the failure', hasFailed, { timeoutMs: 120_000 });
     });
 
+    it('is compared with the push before it, although that has had no pipeline yet', async () => {
+      const test = { script: 'grep pass result', except: { changes: ['*.md'] } };
+      const repo = await connectNew(cluster(), gitea, 'joined', { lint: { script: 'true' }, test });
+      repo.push('main', { 'README.md': '' });
+      expect(await repo.verdictOf(repo.push('main', { result: 'fail' }))).toBe('failure');
+    });
+
+    it('gives a job that is played later the present variables of its project', async () => {
+      const deploy = { script: 'test "$HOST $OLD $SECRET" = "new  "', rules: [{ when: 'manual' }] };
+      const repo = await connectNew(cluster(), gitea, 'changed', { deploy });
+      const change = (changes: object) => repo.client.pipelines.changeSettings({ project: 'changed', ...changes });
+      await change({
+        setVariables: [
+          { key: 'HOST', value: 'old' },
+          { key: 'OLD', value: 'a-private-value', private: true },
+        ],
+      });
+      const commit = repo.push('main', { other: '' });
+      const isBlocked = async () => (await repo.client.pipelines.list({ commit, status: 'manual' })).items[0] ?? null;
+      const { id } = await waitUntil('the pipeline', isBlocked, { timeoutMs: 120_000 });
+      await repo.quorate(['pipeline', 'settings', '--unset-variable', 'OLD']);
+      await change({
+        setVariables: [
+          { key: 'HOST', value: 'new' },
+          { key: 'SECRET', value: 'a-private-value', private: true, protected: true },
+        ],
+      });
+      const played = await repo.quorate(['pipeline', 'play', 'deploy', id]);
+      expect(played.code, played.stdout).toBe(0);
+    });
+
     it('runs all jobs again if its branch returns to it while its first pipeline runs', async () => {
       const slow = { script: 'grep pass result || { test "$CI_COMMIT_PASSED_SHA" = $NONE || sleep 600; false; }' };
       const check = { ...slow, variables: { NONE: '0'.repeat(40) }, rules: [{ changes: ['source'] }] };

@@ -1,6 +1,6 @@
 import { basename, posix } from 'node:path';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import { slugOf, type VariableValues } from '../../rules/job/variables.ts';
+import { type CiVariable, slugOf, type VariableValues } from '../../rules/job/variables.ts';
 import { askGit, NO_REMOTE, type GitRemote } from '../../../../node/client/git.ts';
 import { baseVariables, NO_COMMIT } from './changes.ts';
 import { type Checkout, isBareRepository } from './checkout.ts';
@@ -222,4 +222,8 @@ function mergeRequestDetails(known: VariableValues): VariableValues {
  */
 export function asksToSkip({ CI_PIPELINE_SOURCE: source, CI_COMMIT_MESSAGE: message = '' }: VariableValues): boolean {
   return (source === 'push' || source === 'merge_request_event') && /\[(?:ci[ _-]skip|skip[ _-]ci)\]/i.test(message);
+}
+
+export function describesEvent(variable: CiVariable): boolean {
+  return EVENT_VARIABLE.test(variable.key) && !variable.private && variable.scope === undefined;
 }

@@ -10,7 +10,7 @@ import type { ProjectVariable, VariablesFile } from '../variables/project-variab
 import { withRegistry } from '../variables/registry-variables.ts';
 import { changesOf, ownChangesOf } from './changes.ts';
 import { Checkout, CONFIG_FILE, findProject } from './checkout.ts';
-import { asksToSkip, eventVariables, EVENT_VARIABLE } from './event-variables.ts';
+import { asksToSkip, eventVariables, describesEvent } from './event-variables.ts';
 import { findLocalChanges, type LocalChanges } from './local-changes.ts';
 import { openOtherSources } from './other-sources.ts';
 import { workflowVariables } from './workflow-event.ts';
@@ -200,10 +200,6 @@ async function openCheckout(
     `there is no ${path} in ${ref ?? folder}`,
     'specify the project with -C DIR, and a file in it with --file',
   );
-}
-
-function describesEvent(variable: CiVariable): boolean {
-  return EVENT_VARIABLE.test(variable.key) && !variable.private && variable.scope === undefined;
 }
 
 function givenEvent(variables: readonly CiVariable[], { mergeRequest }: OpenProjectOptions): VariableValues {

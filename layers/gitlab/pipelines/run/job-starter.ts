@@ -7,15 +7,17 @@ import { parseName } from '../../../../src/content/cas/digest.ts';
 import { deploymentOf } from '../../../../src/jobs/debug-copy.ts';
 import { isolationLabel } from '../../../../src/jobs/isolation.ts';
 import { FOLDERS } from '../../rules/job/ci-job.ts';
-import { Variables, type CiVariable } from '../../rules/job/variables.ts';
+import { type GivenVariables, Variables, type CiVariable } from '../../rules/job/variables.ts';
 import { StoredFolder } from '../../../../node/client/stored-folder.ts';
 import type { RepositoryFiles } from '../config/config.ts';
 import { formatProblem, InvalidConfig } from '../config/problem.ts';
 import { isReleaseWarning } from '../plan/support.ts';
 import { lookupIn, rootFor } from '../plan/job-checkout.ts';
 import type { PlannedJob, ScriptJob, TriggerJob } from '../plan/plan.ts';
+import { variablesOfSettings } from '../variables/project-variables.ts';
 import { withRegistry } from '../variables/registry-variables.ts';
 import { type ArtifactProducer, depthsOf } from './artifact-times.ts';
+import { describesEvent } from '../project/event-variables.ts';
 import { generatorsOf, planChild } from './child-pipeline.ts';
 import { DeploymentOrder } from './deployment-order.ts';
 import { throwIfArtifactsGone, throwIfSourcesGone } from './gone-content.ts';
@@ -84,7 +86,11 @@ export class JobStarter {
   ): Promise<void> {
     // The registry's variables are set again, because the plan may have been made before the project was known.
     const stored = withRegistry(pipeline.variables, this.#run.group.project);
-    const given = { ...stored, pipeline: [...stored.pipeline, ...manual] };
+    const given = {
+      ...stored,
+      project: await this.#projectVariables(stored),
+      pipeline: [...stored.pipeline, ...manual],
+    };
     const { record, group } = this.#run;
     const pipelineUrl = record.clusterUrl && `${record.clusterUrl}/ui/pipelines/${group.id}`;
     const trigger = path.length > 1 ? this.#run.submittedJob(path.slice(0, -1)) : null;
@@ -114,6 +120,18 @@ export class JobStarter {
       const spec = failureSpec(common, `ERROR: the job cannot start: ${reasonOf(error, common.run)}`);
       await this.#run.submit(common, spec);
     }
+  }
+
+  /** Returns the variables of the project. As in GitLab, a job of a connected repository gets the present ones. */
+  async #projectVariables({ predefined, project }: GivenVariables): Promise<readonly CiVariable[]> {
+    const { client, group, record } = this.#run;
+    if (record.event === undefined) return project;
+    const isProtected = new Variables(predefined).expand('$CI_COMMIT_REF_PROTECTED') === 'true';
+    const isOfFork = record.settings.template.access === 'own';
+    return variablesOfSettings(await client.pipelines.settings({ project: group.project })).filter(
+      (variable) =>
+        (isProtected || !variable.protected) && !(isOfFork && variable.private) && !describesEvent(variable),
+    );
   }
 
   async #usesDeclaredSizes(): Promise<boolean> {

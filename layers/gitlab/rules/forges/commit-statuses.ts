@@ -190,6 +190,8 @@ function isExcused(facts: EventFacts, all: readonly EventFacts[]): boolean {
   );
   // A failure for a closed pull request or a deleted branch must not block a new one with the same commit.
   if (isRefGone && others.some((other) => other.isCurrent && isOfPush(other.event) === isOfPush(event))) return true;
+  // Anyone can open and close a pull request for a commit that has long been tested.
+  if (isRefGone && event.stage.kind === 'superseded' && !isOfPush(event) && others.length > 0) return true;
   const isCancelled = pipeline?.status === 'canceled' && !isCurrent && !hasFailedJob(pipeline);
   if (!isCancelled && event.stage.kind !== 'superseded') return false;
   // The commit may have gone on to another ref. Otherwise, a push and its pull request may have different jobs.

@@ -44,6 +44,11 @@ describe('the status of a commit', () => {
       [ran('refs/heads/preview', 'success'), withoutJobs(REQUEST)],
       'error',
     ],
+    [
+      'an old commit whose request was closed untested',
+      [past(ran(BRANCH, 'success')), gone(ended(REQUEST, { kind: 'superseded', reason: 'x' }))],
+      'success',
+    ],
     ['a pull request without any job', [withoutJobs(BRANCH), withoutJobs(REQUEST)], 'error'],
     ['a pipeline of manual jobs', [ran(REQUEST, 'success', { counts: { manual: 1 } })], 'error'],
     ['a stuck pipeline', [ran(BRANCH, 'running', { problem: 'the token has expired' })], 'error'],
