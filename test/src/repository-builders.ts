@@ -40,5 +40,6 @@ export const REPOSITORY_COMMANDS = {
     step: { kind: 'end', stage: { kind: 'failed', reason: 'invalid' }, isRefGone: false },
   },
   noteEventsReported: { kind: 'noteEventsReported', events: [] },
+  noteRefProtection: { kind: 'noteRefProtection', id: 'app', ref: 'refs/heads/main', isProtected: false },
   noteNotification: { kind: 'noteNotification', project: 'default', subject: 'nightly', index: 1, problem: null },
 } as const satisfies Record<string, Command>;

@@ -21,6 +21,7 @@ import { hasFailedJob, type Pipeline } from '../rules/pipelines/pipeline.ts';
 import type { EventStep } from '../state/event-commands.ts';
 import { findUntestedRefs, isSourceOfRequest, lacksEvent } from '../state/repository-events.ts';
 import { GitlabTables } from '../state/tables.ts';
+import { compareProtection } from './compare-protection.ts';
 import { compareRefs, isNewTag, whyTagsAreSkipped } from './compare-refs.ts';
 import { FORGE_TIMES, type ForgeContext } from './forge-context.ts';
 import { lookAtRef, type SeenRef } from './look-at-ref.ts';
@@ -67,6 +68,7 @@ export class EventIntake {
         if (received !== undefined) await this.#examine(repository, received, signal);
         else {
           await compareRefs(this.#context, repository, signal);
+          await compareProtection(this.#context, repository, signal);
           this.#pollAt = monotonicNow() + FORGE_TIMES.pollMs;
         }
         this.#pause.reset();

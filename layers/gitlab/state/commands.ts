@@ -13,6 +13,7 @@ export {
 export {
   advanceRepositoryEvent,
   noteEventsReported,
+  noteRefProtection,
   receiveRepositoryEvent,
   approveRepositoryEvent,
   retryRepositoryEvent,

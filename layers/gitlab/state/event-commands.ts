@@ -59,7 +59,7 @@ import {
 } from '../rules/forges/repository-event.ts';
 import { noteResult, subjectOfPipeline } from './alerts.ts';
 import { GitlabTables } from './tables.ts';
-import { abandonEvent, findEvent, isSourceOfRequest, putEvent } from './repository-events.ts';
+import { abandonEvent, findEvent, isSourceOfRequest, pipelinesOfProtectedRefs, putEvent } from './repository-events.ts';
 import { OWNER_ENDED } from './repository-problem.ts';
 import { findRepository, POSITION_FIELDS, projectsOfRepository, refuseMoreRefs } from './repository-commands.ts';
 
@@ -359,6 +359,24 @@ function endEvent(
     page: pageOfEvent(event),
   });
 }
+
+/** Withdraws or restores the trust of the pipelines that a ref has had while it was protected. The leader proposes this. */
+export const noteRefProtection = defineLogCommand({
+  kind: 'noteRefProtection',
+  fields: { id: isKeyPart, ref: matching(FULL_REF), isProtected: isBoolean },
+  feature: 'repositories',
+  scope: null,
+  system: 'may',
+  apply(changes, { id, ref, isProtected }) {
+    const { state, now } = changes;
+    for (const { event, group } of pipelinesOfProtectedRefs(state, id)) {
+      if (event.ref !== ref) continue;
+      changes.put(state.of(GitlabTables).repositoryEvents, event.id, { ...event, wasProtected: true });
+      changes.putGroup({ ...group, trust: isProtected ? 'protected' : 'unprotected', index: now.index });
+    }
+    return DONE;
+  },
+});
 
 /** Records that the forge shows the statuses of events. The leader proposes this. */
 export const noteEventsReported = defineLogCommand({

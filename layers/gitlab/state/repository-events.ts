@@ -1,5 +1,6 @@
 import { LIMITS } from '../../../src/base/limits.ts';
 import { type Refusal, refuse } from '../../../src/base/refusal.ts';
+import type { Group } from '../../../src/jobs/group.ts';
 import type { ChangeSet, ClusterState } from '../../../src/state/index.ts';
 import { cancelWithChildren } from '../../../src/state/layer.ts';
 import { headKey, parseRef, type RepositoryHead } from '../rules/forges/repository.ts';
@@ -78,6 +79,20 @@ export function isSourceOfRequest(
   return requests.some(
     ({ branches }) => typeof branches?.source === 'string' && `refs/heads/${branches.source}` === ref,
   );
+}
+
+/** Returns the events of a repository whose pipelines began as protected, with the groups of those. */
+export function pipelinesOfProtectedRefs(
+  state: ClusterState,
+  repository: string,
+): readonly { readonly event: RepositoryEvent; readonly group: Group }[] {
+  const events = state.of(GitlabTables).repositoryEvents.by.repository.of(repository).from();
+  return events
+    .flatMap((event) => {
+      const group = event.stage.kind === 'started' ? state.groups.get(event.stage.pipeline) : undefined;
+      return group !== undefined && (group.trust === 'protected' || event.wasProtected) ? [{ event, group }] : [];
+    })
+    .toArray();
 }
 
 export function findEvent(state: ClusterState, id: string): RepositoryEvent | Refusal {

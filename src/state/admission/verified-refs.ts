@@ -66,9 +66,10 @@ export function mayUseProtection(state: ClusterState, { spec, trust }: TrustedSp
   return trust === undefined ? !requiresVerifiedRefs(state, projectOfSpec(spec)) : trust === 'protected';
 }
 
-/** Refuses to retry a job that was submitted as protected before its project demanded verified refs. */
+/** Refuses to retry a job that was submitted as protected before its project demanded verified refs, or its ref lost the protection. */
 export function refuseUnverifiedRetry(state: ClusterState, job: Job): Refusal | null {
-  if (mayUseProtection(state, job)) return null;
+  const ofGroup = job.plan.group === null ? undefined : state.groups.get(job.plan.group)?.trust;
+  if (mayUseProtection(state, job) && ofGroup !== 'unprotected') return null;
   const { spec, hasProtectedResults } = job;
   const isProtected =
     hasProtectedResults === true ||

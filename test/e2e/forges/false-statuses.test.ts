@@ -314,6 +314,23 @@ describe(
       expect(played.code, played.stdout).toBe(0);
     });
 
+    it('gets no protected variable in a retry after its branch has lost its protection', async () => {
+      const repo = await connectNew(cluster(), gitea, 'demoted', { check: { script: 'test -z "$KEY"' } });
+      const setVariables = [{ key: 'KEY', value: 'a-private-value', private: true, protected: true }];
+      await repo.client.pipelines.changeSettings({ project: 'demoted', setVariables });
+      await gitea.ask(`POST /repos/${repo.name}/branch_protections`, { rule_name: 'main', enable_push: true });
+      const commit = repo.push('main', { other: '' });
+      expect(await repo.verdictOf(commit)).toBe('failure');
+      const { id } = (await repo.client.pipelines.list({ commit })).items[0]!;
+      const { job } = (await repo.client.pipelines.jobs(id)).items[0]!;
+      const { index } = await repo.client.groups.get(id);
+      await gitea.ask(`DELETE /repos/${repo.name}/branch_protections/main`);
+      const hasChanged = async () => (await repo.client.groups.get(id)).index > index || null;
+      await waitUntil('the comparison', hasChanged, { timeoutMs: 120_000 });
+      expect((await repo.quorate(['job', 'retry', job!])).stderr).toContain('only for the protected refs');
+      expect((await repo.quorate(['pipeline', 'retry', id])).stdout).toContain('only for the protected refs');
+    });
+
     it('runs all jobs again if its branch returns to it while its first pipeline runs', async () => {
       const slow = { script: 'grep pass result || { test "$CI_COMMIT_PASSED_SHA" = $NONE || sleep 600; false; }' };
       const check = { ...slow, variables: { NONE: '0'.repeat(40) }, rules: [{ changes: ['source'] }] };

@@ -38,6 +38,8 @@ export interface RepositoryEvent {
   /** Who has approved or retried the event. */
   readonly restartedBy?: string;
   readonly isApproved?: true;
+  /** Set if its pipeline began as protected, and its ref has lost the protection at some time. */
+  readonly wasProtected?: true;
   /** The job that fetches the commit and creates the pipeline. */
   readonly job?: JobId;
   readonly stage: EventStage;

@@ -1,0 +1,36 @@
+import { SYSTEM } from '../../../src/access/auth.ts';
+import { trustOfRef } from '../rules/forges/preparation.ts';
+import { headKey, parseRef, type Repository } from '../rules/forges/repository.ts';
+import { pipelinesOfProtectedRefs } from '../state/repository-events.ts';
+import { GitlabTables } from '../state/tables.ts';
+import type { ForgeContext } from './forge-context.ts';
+import { OutsideFailure } from './outside-requests.ts';
+
+/**
+ * Withdraws the trust of the pipelines whose ref is deleted or no longer protected, and restores it if that changes
+ * back. Otherwise a retry would give their code the present protected variables.
+ * @throws OutsideFailure
+ */
+export async function compareProtection(
+  context: ForgeContext,
+  repository: Repository,
+  signal: AbortSignal,
+): Promise<void> {
+  const { replica, forges } = context;
+  const { id, settings } = repository;
+  for (const [ref, pipelines] of Map.groupBy(
+    pipelinesOfProtectedRefs(replica.state, id),
+    ({ event }) => event.ref ?? '',
+  )) {
+    const parsed = parseRef(ref);
+    if (parsed.kind === 'pullRequest') continue;
+    const isProtectedBranch =
+      parsed.kind === 'branch' && (await forges.clientOf(repository).isProtected(parsed.name, signal));
+    const exists =
+      isProtectedBranch || replica.state.of(GitlabTables).repositoryHeads.has(headKey({ repository: id, ref }));
+    const isProtected = exists && trustOfRef(parsed, settings, isProtectedBranch) === 'protected';
+    if (pipelines.every(({ group }) => (group.trust === 'protected') === isProtected)) continue;
+    const [result] = await replica.propose(SYSTEM, [{ kind: 'noteRefProtection', id, ref, isProtected }]);
+    if (result?.ok === false) throw new OutsideFailure(result.message);
+  }
+}
