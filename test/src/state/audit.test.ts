@@ -84,6 +84,7 @@ describe('the audit log', () => {
         "noteInvocation",
         "noteNotification",
         "notePipeline",
+        "noteRefProtection",
         "noteRepositoryProblem",
         "noteRepositoryRefs",
         "planSchedule",
