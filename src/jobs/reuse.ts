@@ -101,7 +101,7 @@ export interface ResultKey {
 }
 
 /** The fields of a child's spec that choose its machine. */
-export type ChildNeeds = Pick<JobSpec, 'constraints' | 'resources' | 'isolation' | 'image'>;
+export type ChildNeeds = Pick<JobSpec, 'constraints' | 'resources' | 'isolation' | 'image' | 'services'>;
 
 /** The outcome of the look-up of a job. */
 export type JobReuse =

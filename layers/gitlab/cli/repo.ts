@@ -18,6 +18,7 @@ import { JobStarter } from '../pipelines/run/job-starter.ts';
 import { recordedSourcesOf } from '../pipelines/run/recorded-sources.ts';
 import { StoredRun } from '../pipelines/run/stored-run.ts';
 import { describeEventState, describeEventSubject } from '../../../src/api/wording/describe-repository-event.ts';
+import { hasFailedJob } from '../rules/pipelines/pipeline.ts';
 import { awaitEvent, awaitPipeline } from './await-event.ts';
 import { connectRepository } from './connect-repository.ts';
 import { follow, ignoringHangups } from './follow.ts';
@@ -154,6 +155,9 @@ async function awaitSummary(client: QuorateClient, id: string): Promise<Result> 
   return {
     value: { pipeline },
     note,
-    exitCode: ['success', 'skipped', 'manual'].includes(status) ? EXIT.done : EXIT.failed,
+    exitCode:
+      status === 'success' || status === 'skipped' || (status === 'manual' && !hasFailedJob(pipeline))
+        ? EXIT.done
+        : EXIT.failed,
   };
 }

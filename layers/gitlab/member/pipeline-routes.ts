@@ -53,7 +53,11 @@ export function pipelineRoutes(state: StateAccess, evaluation: () => PipelineEva
  */
 function expectMaySetVariables(state: ClusterState, identity: Identity, id: GroupId): void {
   const group = state.groups.get(id);
-  if (group?.trust !== 'protected' || !requiresVerifiedRefs(state, group.project)) return;
+  const { pipelines, repositoryEvents } = state.of(GitlabTables);
+  // A job keeps its variables if its ref is protected again.
+  const isProtected =
+    group?.trust === 'protected' || repositoryEvents.get(pipelines.get(id)?.event ?? '')?.wasProtected;
+  if (group === undefined || !isProtected || !requiresVerifiedRefs(state, group.project)) return;
   if (allowsIn(identity, 'secrets:write', group.project)) return;
   const message = 'variables: for the job of a protected ref, setting them needs the role maintainer';
   throw new Rejection('forbidden', message, { field: 'variables' });

@@ -97,8 +97,10 @@ export class ResultSearch {
     const attempt = earlier.past.at(-1);
     if (earlier.state !== 'succeeded' || attempt === undefined) return 'unsuccessful';
     if (this.#dependencies.now() - earlier.finalAt > maxAgeMsOf(job.spec)) return 'tooOld';
-    await this.#untilSystemsAreKnown(job, attempt.system);
-    if (![job, ...childrenOf(job, earlier)].every((one) => this.#couldRunOn(one, attempt.system))) return 'otherSystem';
+    const children = childrenOf(job, earlier);
+    for (const one of [job, ...children]) await this.#untilSystemsAreKnown(one, attempt.system);
+    const isSame = [job, ...children].every((one) => this.#couldRunOn(one, attempt.system));
+    if (!isSame || !children.every(({ plan }) => this.#hasMachineFor(plan))) return 'otherSystem';
     const log = attempt.silent ? null : await this.#findLog(earlier, attempt);
     const isComplete = (attempt.silent === true || log !== null) && !attempt.outputsLost && !attempt.logLost;
     if (!isComplete || !(await this.#keepContent(job, earlier, attempt, log))) return 'evicted';
@@ -109,7 +111,7 @@ export class ResultSearch {
    * Waits after a start of this member until a runner has confirmed the system, or has had the time to report another.
    * The machines may have been upgraded while the cluster was down.
    */
-  async #untilSystemsAreKnown({ spec, plan }: Job, system: string | undefined): Promise<void> {
+  async #untilSystemsAreKnown({ spec, plan }: Pick<Job, 'spec' | 'plan'>, system: string | undefined): Promise<void> {
     const { replica, startedAt, now, sleep } = this.#dependencies;
     // No machine can register without a leader, and only a leader searches.
     this.#doubtsUntil ??= now() + SYSTEM_WAIT_MS;
@@ -139,6 +141,12 @@ export class ResultSearch {
     return pools.some(
       ({ settings }) => systemAt({ labels: { os, arch, ...settings.machine.labels } }, spec) === system,
     );
+  }
+
+  #hasMachineFor(plan: Job['plan']): boolean {
+    const { state } = this.#dependencies.replica;
+    const hasPool = poolsFor(state.pools.values(), plan).some((pool) => pool.state === 'active');
+    return hasPool || someRunnerCouldRun(state, plan, (runner) => runner.state === 'ready');
   }
 
   async #findLog({ id, finalAt }: FinalJob, { attempt }: EndedAttempt): Promise<LogLocationRecord | null> {

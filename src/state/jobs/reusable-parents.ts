@@ -36,7 +36,7 @@ export function accountForChild(changes: ChangeSet, child: Job): void {
   taintAncestors(changes, parent);
 }
 
-function withNeedsOf(parent: Job, { spec: { constraints, resources, isolation, image } }: Job): Job {
+function withNeedsOf(parent: Job, { spec: { constraints, resources, isolation, image, services } }: Job): Job {
   const { reuse } = parent;
   if (reuse?.kind !== 'miss' || reuse.isTainted) return parent;
   const needs: ChildNeeds = {
@@ -44,6 +44,9 @@ function withNeedsOf(parent: Job, { spec: { constraints, resources, isolation, i
     ...(resources && { resources }),
     ...(isolation && { isolation }),
     ...(image && { image }),
+    ...(services && {
+      services: services.map((one) => ({ image: one.image, ...(one.privileged && { privileged: true }) })),
+    }),
   };
   const { children = [] } = reuse;
   if (children.some((known) => canonicalJson(known) === canonicalJson(needs))) return parent;

@@ -6,7 +6,7 @@ import { namesOfPath } from '../../../../src/jobs/caches.ts';
 import { expandBraces } from '../../../../src/jobs/path-pattern.ts';
 import type { Cache, CiJob } from '../../rules/job/ci-job.ts';
 import { secretLocationOf } from '../../rules/job/stored-values.ts';
-import type { CiVariable, GivenVariables, Variables } from '../../rules/job/variables.ts';
+import { type CiVariable, type GivenVariables, Variables } from '../../rules/job/variables.ts';
 import type { ScriptJob } from '../plan/plan.ts';
 
 // A job that lists its inputs in `QUORATE_INPUTS` asks for reuse. It gets only the listed files, and no variable that
@@ -125,18 +125,19 @@ function whyMustRun({ job, artifactsFrom, producers, environmentAbove }: DueJob,
   return null;
 }
 
+function markedAsEmpty(key: string): CiVariable {
+  return { key, value: `$${key}`, raw: true };
+}
+
 /** An unset variable in `!$FOLDER/**` would leave out other files than meant, and a test runner may pass without them. */
 function findEmptyExclusion(variables: Variables): string | null {
-  const withEmptyKept = (text: string, above: readonly string[]): string =>
-    text.replaceAll(/\$(\w+)|\$\{(\w+)\}/g, (reference, plain?: string, braced?: string) => {
-      const key = plain ?? braced ?? '';
-      const isEmpty = variables.expand(reference).trim() === '';
-      return isEmpty || above.includes(key)
-        ? reference
-        : withEmptyKept(variables.get(key)?.value ?? '', [...above, key]);
-    });
+  // Each variable gets a mark in place of an empty value, which the expansion then carries into the list.
+  const marked = [...variables].map((one) => (one.private || one.value.trim() !== '' ? one : markedAsEmpty(one.key)));
+  const named = marked.flatMap(({ value }) => Array.from(value.matchAll(/\$\{?(\w+)/g), ([, key = '']) => key));
+  const unset = [...new Set(named)].filter((key) => variables.get(key) === undefined).map(markedAsEmpty);
+  const list = new Variables([...marked, ...unset]).expand(`$${INPUTS}`);
   // A child pipeline gets the variables of its parent expanded, so there only the result shows it.
-  const [found] = /(?<!\S)!(?:\S*\$\S+|\/?(?!\S)|\/\*\*?(?:\/\*)?(?!\S))/.exec(withEmptyKept(`$${INPUTS}`, [])) ?? [];
+  const [found] = /(?<!\S)!(?:\S*\$\S+|\/?(?!\S)|\/\*\*?(?:\/\*)?(?!\S))/.exec(list) ?? [];
   return found === undefined ? null : `a variable in ${found} is empty`;
 }
 

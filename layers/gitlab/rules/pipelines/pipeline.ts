@@ -118,7 +118,10 @@ export function isFinished({ status }: Pick<PipelineSummary, 'status'>): boolean
 }
 
 /** Whether a job has failed that was not allowed to. A pipeline that waits for a manual job has no other sign of that. */
-export function hasFailedJob({ counts, allowedFailures = 0 }: PipelineSummary): boolean {
+export function hasFailedJob({
+  counts,
+  allowedFailures = 0,
+}: Pick<PipelineSummary, 'counts'> & { readonly allowedFailures?: number | undefined }): boolean {
   return (counts.failed ?? 0) > allowedFailures;
 }
 

@@ -8,6 +8,7 @@ import { resultKey, sourceAttempt } from '../../../src/reuse-builders.ts';
 it.each([
   ['ready', 'small', { kind: 'hit' }],
   ['ready', 'big', { kind: 'miss', miss: { cause: 'otherSystem' } }],
+  ['ready', 'missing', { kind: 'miss', miss: { cause: 'otherSystem' } }],
   ['draining', 'small', { kind: 'miss', miss: { cause: 'otherSystem' } }],
 ] as const)(
   'the only machine with the platform of a result is %s and small, and children need a %s one',
