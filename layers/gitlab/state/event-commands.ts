@@ -59,7 +59,14 @@ import {
 } from '../rules/forges/repository-event.ts';
 import { noteResult, subjectOfPipeline } from './alerts.ts';
 import { GitlabTables } from './tables.ts';
-import { abandonEvent, findEvent, isSourceOfRequest, pipelinesOfProtectedRefs, putEvent } from './repository-events.ts';
+import {
+  abandonEvent,
+  findEvent,
+  isSourceOfRequest,
+  pipelinesOfProtectedRefs,
+  putEvent,
+  withdrawTrust,
+} from './repository-events.ts';
 import { OWNER_ENDED } from './repository-problem.ts';
 import { findRepository, POSITION_FIELDS, projectsOfRepository, refuseMoreRefs } from './repository-commands.ts';
 
@@ -372,7 +379,8 @@ export const noteRefProtection = defineLogCommand({
     for (const { event, group } of pipelinesOfProtectedRefs(state, id)) {
       if (event.ref !== ref) continue;
       changes.put(state.of(GitlabTables).repositoryEvents, event.id, { ...event, wasProtected: true });
-      changes.putGroup({ ...group, trust: isProtected ? 'protected' : 'unprotected', index: now.index });
+      if (isProtected) changes.putGroup({ ...group, trust: 'protected', index: now.index });
+      else withdrawTrust(changes, group);
     }
     return DONE;
   },

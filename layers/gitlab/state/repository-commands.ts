@@ -42,7 +42,7 @@ import {
 import { isOfForge, type RepositoryEvent } from '../rules/forges/repository-event.ts';
 import { isFinished, wokenPipeline } from '../rules/pipelines/pipeline.ts';
 import { putPipeline } from './pipelines.ts';
-import { putEvent } from './repository-events.ts';
+import { pipelinesOfProtectedRefs, putEvent, withdrawTrust } from './repository-events.ts';
 import { OWNER_ENDED } from './repository-problem.ts';
 import { allowHost } from './settings-commands.ts';
 import { GitlabTables } from './tables.ts';
@@ -92,6 +92,7 @@ export const connectRepository = defineLogCommand({
     const refusal =
       refuseLoginAsOwner(state, caller) ??
       refuseSecondConnection(state, given) ??
+      (known !== undefined && known.url !== given.url ? refuseEarlyRename(state, known) : null) ??
       refuseSettings(caller, given) ??
       (known === undefined ? refuseOverShare(state, 'repositories', [given.project, 1]) : null) ??
       allowHost(changes, caller, given.project, host);
@@ -155,6 +156,15 @@ function refuseSecondConnection(
   return refuse('conflict', `${nameOfRepository({ url })} is already connected: disconnect it first`, 'url');
 }
 
+/** The names of resource groups have that of the repository, so deployments under both names could overlap. */
+function refuseEarlyRename(state: ClusterState, known: Repository): Refusal | null {
+  const { repositoryEvents, pipelines } = state.of(GitlabTables);
+  const isRunning = ({ stage }: RepositoryEvent): boolean =>
+    stage.kind === 'started' && pipelines.get(stage.pipeline)?.status === 'running';
+  if (!repositoryEvents.by.repository.of(known.id).from().some(isRunning)) return null;
+  return refuse('wrongState', `pipelines still run under the name ${nameOfRepository(known)}: wait, or cancel them`);
+}
+
 /** Refuses settings with which the caller could not submit the jobs. */
 function refuseSettings(
   caller: Caller,
@@ -198,6 +208,9 @@ export const disconnectRepository = defineLogCommand({
       (stage.kind === 'started' && pipelines.get(stage.pipeline)?.status === 'manual');
     if (!force && events.some(isPending))
       return refuse('wrongState', 'some statuses would stay pending at the forge: try again later, or add --force');
+    // Nobody would notice if their refs lost the protection.
+    for (const { group } of pipelinesOfProtectedRefs(changes.state, id))
+      if (pipelines.get(group.id)?.status !== 'running') withdrawTrust(changes, group);
     for (const event of events) {
       changes.put(repositoryEvents, event.id, null);
       if (event.job !== undefined) cancelWithChildren(changes, event.job, 'the disconnection of its repository');

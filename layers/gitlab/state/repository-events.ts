@@ -1,7 +1,8 @@
+import { isSecretOfProtectedVariable } from '../../../src/access/secret.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { type Refusal, refuse } from '../../../src/base/refusal.ts';
 import type { Group } from '../../../src/jobs/group.ts';
-import type { ChangeSet, ClusterState } from '../../../src/state/index.ts';
+import { type ChangeSet, type ClusterState, isLive } from '../../../src/state/index.ts';
 import { cancelWithChildren } from '../../../src/state/layer.ts';
 import { headKey, parseRef, type RepositoryHead } from '../rules/forges/repository.ts';
 import {
@@ -93,6 +94,18 @@ export function pipelinesOfProtectedRefs(
       return group !== undefined && (group.trust === 'protected' || event.wasProtected) ? [{ event, group }] : [];
     })
     .toArray();
+}
+
+/** Makes a pipeline unprotected, and cancels its waiting jobs that would get protected variables. */
+export function withdrawTrust(changes: ChangeSet, group: Group): void {
+  const { state, now } = changes;
+  changes.putGroup({ ...group, trust: 'unprotected', index: now.index });
+  for (const id of [...state.relations.membersOf(group.id).values()]) {
+    const job = state.jobs.get(id);
+    const isProtected = job?.spec.secrets?.some(isSecretOfProtectedVariable) === true;
+    if (job !== undefined && isProtected && !isLive(job))
+      cancelWithChildren(changes, id, 'the end of the protection of its ref');
+  }
 }
 
 export function findEvent(state: ClusterState, id: string): RepositoryEvent | Refusal {

@@ -260,11 +260,13 @@ describe(
       };
       const include = [{ local: 'full.yml' }, { local: 'docs.yml', rules: [{ changes }] }];
       const repo = await connectNew(cluster(), gitea, 'suites', { include, skipping });
-      const commit = repo.push('main', {
-        result: 'fail',
+      const passed = repo.push('main', {
         'full.yml': JSON.stringify({ included: { script: 'grep pass result' } }),
         'docs.yml': JSON.stringify({ included: { script: 'true' }, spelling: { script: 'false' } }),
       });
+      expect(await repo.verdictOf(passed)).toBe('success');
+      expect(await repo.verdictOf(repo.push('main', { 'README.md': '' }))).toBe('failure');
+      const commit = repo.push('main', { result: 'fail' });
       for (const name of ['skipping', 'included', 'spelling'])
         expect(await repo.verdictOf(commit, `quorate / ${name} (push)`)).toBe('failure');
     });
@@ -315,18 +317,19 @@ describe(
     });
 
     it('gets no protected variable in a retry after its branch has lost its protection', async () => {
-      const repo = await connectNew(cluster(), gitea, 'demoted', { check: { script: 'test -z "$KEY"' } });
+      const repo = await connectNew(cluster(), gitea, 'demoted', {
+        check: { script: 'test -z "$KEY"' },
+        later: { script: 'true', when: 'delayed', start_in: '1 hour' },
+      });
       const setVariables = [{ key: 'KEY', value: 'a-private-value', private: true, protected: true }];
       await repo.client.pipelines.changeSettings({ project: 'demoted', setVariables });
       await gitea.ask(`POST /repos/${repo.name}/branch_protections`, { rule_name: 'main', enable_push: true });
       const commit = repo.push('main', { other: '' });
-      expect(await repo.verdictOf(commit)).toBe('failure');
+      expect(await repo.verdictOf(commit, 'quorate / check (push)')).toBe('failure');
       const { id } = (await repo.client.pipelines.list({ commit })).items[0]!;
       const { job } = (await repo.client.pipelines.jobs(id)).items[0]!;
-      const { index } = await repo.client.groups.get(id);
       await gitea.ask(`DELETE /repos/${repo.name}/branch_protections/main`);
-      const hasChanged = async () => (await repo.client.groups.get(id)).index > index || null;
-      await waitUntil('the comparison', hasChanged, { timeoutMs: 120_000 });
+      expect(await repo.verdictOf(commit, 'quorate / later (push)')).toBe('error');
       expect((await repo.quorate(['job', 'retry', job!])).stderr).toContain('only for the protected refs');
       expect((await repo.quorate(['pipeline', 'retry', id])).stdout).toContain('only for the protected refs');
     });

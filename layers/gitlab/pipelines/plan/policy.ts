@@ -4,7 +4,7 @@ import type { Variables } from '../../rules/job/variables.ts';
 import type { Definition } from './definitions.ts';
 import { formatFileAndLine } from './findings.ts';
 import { type GlobalKeywords, isList, type Policy } from './keywords.ts';
-import { type InclusionDecision, includedWithoutRule, type RuleContext, strictestDecision } from './rules.ts';
+import { type InclusionDecision, includedWithoutRule, type RuleContext, decideWithEarlierChanges } from './rules.ts';
 
 /** The properties of an event that `only:refs` and `except:refs` can select. */
 export interface TriggerEvent {
@@ -47,7 +47,7 @@ export function decideByPolicy(
   definition: Definition,
   variables: Variables,
 ): Promise<InclusionDecision> {
-  return strictestDecision(context, (one) => decideByKeys(one, definition, variables));
+  return decideWithEarlierChanges(context, (one) => decideByKeys(one, definition, variables));
 }
 
 async function decideByKeys(

@@ -41,27 +41,21 @@ export function decideByRules(
   path: KeyPath,
   variables: Variables,
 ): Promise<InclusionDecision> {
-  return strictestDecision(context, (one) => decideByFirstMatch(one, rules, path, variables));
+  return decideWithEarlierChanges(context, (one) => decideByFirstMatch(one, rules, path, variables));
 }
 
 /**
  * Decides with the changes of the event itself, as GitLab does. The changes that earlier pushes have left untested can
- * only add a job, or make its failure count.
+ * only add a job.
  */
-export async function strictestDecision<Context extends RuleContext>(
+export async function decideWithEarlierChanges<Context extends RuleContext>(
   context: Context,
   decide: (context: Context) => Promise<InclusionDecision>,
 ): Promise<InclusionDecision> {
   const { ofOwnChanges } = context.conditions;
-  const withEarlier = await decide(context);
-  if (ofOwnChanges === null) return withEarlier;
-  const own = await decide({ ...context, conditions: ofOwnChanges });
-  return weightOf(withEarlier) > weightOf(own) ? withEarlier : own;
-}
-
-function weightOf(decision: InclusionDecision): number {
-  if (decision.kind === 'excluded') return 0;
-  return decision.rule.allow_failure ? 1 : 2;
+  const own = ofOwnChanges === null ? null : await decide({ ...context, conditions: ofOwnChanges });
+  if (own?.kind === 'included') return own;
+  return await decide(context);
 }
 
 async function decideByFirstMatch(
@@ -102,9 +96,11 @@ export async function allowsInclude(
   rules: readonly Rule[],
   variables: Variables,
 ): ReturnType<PipelineConfigRequest['allowsInclude']> {
-  const withEarlier = await allowsByFirstMatch(conditions, rules, variables);
-  if (conditions.ofOwnChanges === null) return withEarlier;
-  return (await allowsByFirstMatch(conditions.ofOwnChanges, rules, variables)) || (withEarlier && 'first');
+  const { ofOwnChanges } = conditions;
+  if (await allowsByFirstMatch(ofOwnChanges ?? conditions, rules, variables)) return true;
+  // A file can also change other jobs, so it is added only for changes that are known.
+  if (ofOwnChanges === null || (await conditions.changesOf(null)) === null) return false;
+  return (await allowsByFirstMatch(conditions, rules, variables)) && 'first';
 }
 
 async function allowsByFirstMatch(
@@ -169,9 +165,14 @@ export class Conditions {
     }
   }
 
+  /** See `PlanRequest.changes`. */
+  changesOf(compareTo: string | null): Promise<readonly string[] | null> {
+    return this.#changes.getOrInsertComputed(compareTo, this.#sources.changes);
+  }
+
   changed(condition: FileCondition): Promise<boolean> {
     return this.#results.getOrInsertComputed(`changes ${JSON.stringify(condition)}`, async () => {
-      const paths = await this.#changes.getOrInsertComputed(condition.compare_to ?? null, this.#sources.changes);
+      const paths = await this.changesOf(condition.compare_to ?? null);
       return paths === null || matches(paths, condition);
     });
   }
