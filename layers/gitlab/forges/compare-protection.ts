@@ -1,8 +1,8 @@
 import { SYSTEM } from '../../../src/access/auth.ts';
 import { trustOfRef } from '../rules/forges/preparation.ts';
-import { headKey, parseRef, type Repository } from '../rules/forges/repository.ts';
+import { parseRef, type Repository } from '../rules/forges/repository.ts';
 import { pipelinesOfProtectedRefs } from '../state/repository-events.ts';
-import { GitlabTables } from '../state/tables.ts';
+import type { Refs } from './compare-refs.ts';
 import type { ForgeContext } from './forge-context.ts';
 import { OutsideFailure } from './outside-requests.ts';
 
@@ -14,6 +14,7 @@ import { OutsideFailure } from './outside-requests.ts';
 export async function compareProtection(
   context: ForgeContext,
   repository: Repository,
+  current: Refs,
   signal: AbortSignal,
 ): Promise<void> {
   const { replica, forges } = context;
@@ -26,9 +27,7 @@ export async function compareProtection(
     if (parsed.kind === 'pullRequest') continue;
     const isProtectedBranch =
       parsed.kind === 'branch' && (await forges.clientOf(repository).isProtected(parsed.name, signal));
-    const exists =
-      isProtectedBranch || replica.state.of(GitlabTables).repositoryHeads.has(headKey({ repository: id, ref }));
-    const isProtected = exists && trustOfRef(parsed, settings, isProtectedBranch) === 'protected';
+    const isProtected = current.has(ref) && trustOfRef(parsed, settings, isProtectedBranch) === 'protected';
     if (pipelines.every(({ group }) => (group.trust === 'protected') === isProtected)) continue;
     const [result] = await replica.propose(SYSTEM, [{ kind: 'noteRefProtection', id, ref, isProtected }]);
     if (result?.ok === false) throw new OutsideFailure(result.message);

@@ -19,7 +19,7 @@ import type { ForgeContext } from './forge-context.ts';
 import { positionOfPullRequest } from './look-at-ref.ts';
 import { OutsideFailure } from './outside-requests.ts';
 
-type Refs = ReadonlyMap<string, RefPosition>;
+export type Refs = ReadonlyMap<string, RefPosition>;
 
 /** The events that one comparison makes, so that deliveries still have room. The next comparison finds the others. */
 const EVENTS_AT_ONCE = LIMITS.repositoryBacklog / 2;
@@ -31,9 +31,8 @@ const POLLED = { kind: 'receiveRepositoryEvent', cause: 'poll', commit: null } a
  * before it had recorded the refs, this only records them, so that old commits start nothing.
  * @throws OutsideFailure
  */
-export async function compareRefs(context: ForgeContext, repository: Repository, signal: AbortSignal): Promise<void> {
+export async function compareRefs(context: ForgeContext, repository: Repository, current: Refs): Promise<void> {
   const { id } = repository;
-  const current = await readRefs(context.forges.clientOf(repository), signal);
   const { repositories, repositoryHeads } = context.replica.state.of(GitlabTables);
   // Connecting may have ended during the request, and then the answer may contain a push that has followed it.
   if (repositories.get(id)?.knowsRefs !== true) return await recordRefs(context, id, current);

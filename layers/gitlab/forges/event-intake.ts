@@ -22,7 +22,7 @@ import type { EventStep } from '../state/event-commands.ts';
 import { findUntestedRefs, isSourceOfRequest, lacksEvent } from '../state/repository-events.ts';
 import { GitlabTables } from '../state/tables.ts';
 import { compareProtection } from './compare-protection.ts';
-import { compareRefs, isNewTag, whyTagsAreSkipped } from './compare-refs.ts';
+import { compareRefs, isNewTag, readRefs, whyTagsAreSkipped } from './compare-refs.ts';
 import { FORGE_TIMES, type ForgeContext } from './forge-context.ts';
 import { lookAtRef, type SeenRef } from './look-at-ref.ts';
 import { OutsideFailure } from './outside-requests.ts';
@@ -67,8 +67,9 @@ export class EventIntake {
       try {
         if (received !== undefined) await this.#examine(repository, received, signal);
         else {
-          await compareRefs(this.#context, repository, signal);
-          await compareProtection(this.#context, repository, signal);
+          const refs = await readRefs(forges.clientOf(repository), signal);
+          await compareProtection(this.#context, repository, refs, signal);
+          await compareRefs(this.#context, repository, refs);
           this.#pollAt = monotonicNow() + FORGE_TIMES.pollMs;
         }
         this.#pause.reset();
@@ -128,8 +129,9 @@ export class EventIntake {
       isRepeated: ofCommit.some(({ id, ref }) => id !== event.id && ref === event.ref),
     });
     if (judgement.kind === 'end') {
-      // The delivery of the newer commit may have been lost.
-      if (judgement.stage.kind === 'superseded') this.#pollAt = -Infinity;
+      // The delivery of the newer commit may have been lost. If it arrives, only it knows the commit before its push.
+      const dueAt = this.#context.monotonicNow() + FORGE_TIMES.deliveryMs;
+      if (judgement.stage.kind === 'superseded') this.#pollAt = Math.min(this.#pollAt, dueAt);
       return await this.#advance(event, head?.event ?? null, judgement);
     }
     assert(seen !== null, 'an accepted ref exists');

@@ -334,6 +334,16 @@ describe(
       expect((await repo.quorate(['pipeline', 'retry', id])).stdout).toContain('only for the protected refs');
     });
 
+    it('is compared with the commit that its force push has removed', async () => {
+      const test = { script: 'grep pass result', except: { changes: ['*.md'] } };
+      const repo = await connectNew(cluster(), gitea, 'forced', { lint: { script: 'true' }, test });
+      await repo.quorate(['repo', 'disconnect', repo.name, '--force', '--json']);
+      repo.push('change', { other: '' });
+      await repo.connect(await gitea.createToken('forcer'));
+      repo.copy.git('reset', '--hard', 'HEAD^');
+      expect(await repo.verdictOf(repo.push('change', { result: 'fail' }))).toBe('failure');
+    });
+
     it('runs all jobs again if its branch returns to it while its first pipeline runs', async () => {
       const slow = { script: 'grep pass result || { test "$CI_COMMIT_PASSED_SHA" = $NONE || sleep 600; false; }' };
       const check = { ...slow, variables: { NONE: '0'.repeat(40) }, rules: [{ changes: ['source'] }] };

@@ -62,7 +62,7 @@ export function gitVariablesFor(
  */
 export async function updateMirror(
   folder: string,
-  { url, commit, readable }: Pick<Preparation, 'url' | 'commit' | 'readable'>,
+  { url, commit, readable, predefined }: Pick<Preparation, 'url' | 'commit' | 'readable' | 'predefined'>,
 ): Promise<readonly string[]> {
   await mkdir(folder, { recursive: true });
   // Only one job uses a mirror at a time, so any lock is that of a job that was killed.
@@ -83,6 +83,9 @@ export async function updateMirror(
       throw commitIsRefused(error) ? error : new ForgeUnreachable(errorMessage(error));
     });
   }
+  // After a force push, no ref leads to the commit before it. If the forge lacks it too, planning warns of that.
+  const before = predefined['CI_COMMIT_BEFORE_SHA'] ?? '';
+  if (!/^0*$/.test(before)) await fetchCommit(folder, before).catch(() => undefined);
   return await fetchSubmodules({ folder, url, commit }, readable);
 }
 

@@ -86,11 +86,9 @@ export class JobStarter {
   ): Promise<void> {
     // The registry's variables are set again, because the plan may have been made before the project was known.
     const stored = withRegistry(pipeline.variables, this.#run.group.project);
-    const given = {
-      ...stored,
-      project: await this.#projectVariables(stored),
-      pipeline: [...stored.pipeline, ...manual],
-    };
+    // The includes of a child pipeline were recorded for the variables of the start.
+    const project = job.kind === 'trigger' ? stored.project : await this.#projectVariables(stored);
+    const given = { ...stored, project, pipeline: [...stored.pipeline, ...manual] };
     const { record, group } = this.#run;
     const pipelineUrl = record.clusterUrl && `${record.clusterUrl}/ui/pipelines/${group.id}`;
     const trigger = path.length > 1 ? this.#run.submittedJob(path.slice(0, -1)) : null;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { compareRefs } from '../../../../layers/gitlab/forges/compare-refs.ts';
+import { compareRefs, readRefs } from '../../../../layers/gitlab/forges/compare-refs.ts';
 import { detach } from '../../../../layers/gitlab/state/restore.ts';
 import { GitlabTables } from '../../../../layers/gitlab/state/tables.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
@@ -20,9 +20,13 @@ it('starts no pipeline for a tag that is newer than a restored backup, but for b
   const commits = new Map(['refs/heads/main', 'refs/tags/v1'].map((ref) => [ref, commitId(1)]));
   const forge = { listRefs: async () => ({ commits }), openPullRequests: async () => [] };
   const propose = async (_by: unknown, commands: Command[]) => replica.system(...commands);
-  const context = { forges: { clientOf: () => forge }, replica: { state, propose } };
+  const context = { replica: { state, propose } };
   const refsOfEvents = async () => {
-    await compareRefs(context as never, repositories.get('app')!, new AbortController().signal);
+    await compareRefs(
+      context as never,
+      repositories.get('app')!,
+      await readRefs(forge as never, new AbortController().signal),
+    );
     return new Set(
       repositoryEvents.by.received
         .of('app')
