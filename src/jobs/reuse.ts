@@ -1,8 +1,4 @@
-import { z } from 'zod';
-import { shortText, stringParsedBy } from '../base/fields.ts';
 import type { JobId } from '../base/ids.ts';
-import { LIMITS } from '../base/limits.ts';
-import { parseDuration } from '../base/units.ts';
 import type { JobSpec } from './spec.ts';
 
 /**
@@ -20,23 +16,6 @@ import type { JobSpec } from './spec.ts';
  * result to reuse, so a hit always has a source that has succeeded with the same key. The state says which
  * results a failure or a later run has replaced (`state/tables/replaced-results.ts`).
  */
-
-export const reuseSchema = z
-  .strictObject({
-    maxAge: stringParsedBy(parseDuration, (ms) =>
-      ms < 1000 || ms > LIMITS.retentionMaxMs ? 'must be from 1s to 365d' : null,
-    )
-      .optional()
-      .describe('A duration: how long ago the equal job may have ended. Default: `7d`.'),
-    fresh: z.boolean().optional().describe('Runs the job in any case. Its result replaces the earlier one.'),
-    system: shortText
-      .min(1)
-      .optional()
-      .describe(
-        'A name for the programs of the machine that the job uses, which becomes a part of the key. A plain process needs one. In a sandbox it replaces the comparison of the machines.',
-      ),
-  })
-  .meta({ title: 'Reuse' });
 
 /** The label by which a runner identifies the system files that its sandboxes see. */
 export const SYSTEM_LABEL = 'isolation.system';

@@ -18,7 +18,7 @@ import { parseConstraint } from '../resources/constraint.ts';
 import { cachesSchema } from './caches.ts';
 import { inputsSchema, outputsSchema, relativePath } from './files.ts';
 import { isolationFields } from './isolation.ts';
-import { reuseSchema } from './reuse.ts';
+import { reuseSchema } from './reuse-schema.ts';
 
 /**
  * The job spec of the API, as clients write it. It is validated once at the API boundary; the rest of the code trusts

@@ -156,7 +156,9 @@ async function awaitSummary(client: QuorateClient, id: string): Promise<Result> 
     value: { pipeline },
     note,
     exitCode:
-      status === 'success' || status === 'skipped' || (status === 'manual' && !hasFailedJob(pipeline))
+      status === 'success' ||
+      status === 'skipped' ||
+      (status === 'manual' && !hasFailedJob(pipeline) && pipeline.counts.blocked === 0)
         ? EXIT.done
         : EXIT.failed,
   };

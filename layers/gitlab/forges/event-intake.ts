@@ -15,7 +15,13 @@ import {
   type RepositoryHead,
   serverOfRepository,
 } from '../rules/forges/repository.ts';
-import { commitKey, type EventWithRef, isOfForge, type RepositoryEvent } from '../rules/forges/repository-event.ts';
+import {
+  baseOfPush,
+  commitKey,
+  type EventWithRef,
+  isOfForge,
+  type RepositoryEvent,
+} from '../rules/forges/repository-event.ts';
 import type { VariableValues } from '../rules/job/variables.ts';
 import { hasFailedJob, type Pipeline } from '../rules/pipelines/pipeline.ts';
 import type { EventStep } from '../state/event-commands.ts';
@@ -129,9 +135,8 @@ export class EventIntake {
       isRepeated: ofCommit.some(({ id, ref }) => id !== event.id && ref === event.ref),
     });
     if (judgement.kind === 'end') {
-      // The delivery of the newer commit may have been lost. If it arrives, only it knows the commit before its push.
-      const dueAt = this.#context.monotonicNow() + FORGE_TIMES.deliveryMs;
-      if (judgement.stage.kind === 'superseded') this.#pollAt = Math.min(this.#pollAt, dueAt);
+      // The delivery of the newer commit may have been lost.
+      if (judgement.stage.kind === 'superseded') this.#pollAt = -Infinity;
       return await this.#advance(event, head?.event ?? null, judgement);
     }
     assert(seen !== null, 'an accepted ref exists');
@@ -199,7 +204,6 @@ export class EventIntake {
   ): EventStep {
     const { position, trust } = seen;
     const { replica } = this.#context;
-    const last = head?.commit;
     // Only a pull request asks for such a commit, whose pipeline could deploy an old version.
     const isOld = isOfForge(event) && head?.commit === position.commit && lacksEvent(replica.state, head);
     const needsApproval = trust === 'fork' || (trust === 'protected' && isOld);
@@ -208,7 +212,8 @@ export class EventIntake {
     const others = trust === 'fork' ? [repository] : this.#tables.repositories.by.project.of(project).from();
     const isOfPush = isOfForge(event) && parseRef(event.ref).kind !== 'pullRequest';
     const none = '0'.repeat(position.commit.length);
-    const previous = event.movedFrom ?? (last === position.commit ? before : last) ?? none;
+    const previous =
+      baseOfPush(event, head, this.#tables.repositoryEvents.get(head?.event ?? ''), position) ?? before ?? none;
     const preparation: Preparation = {
       project,
       url,

@@ -22,8 +22,6 @@ export const FORGE_TIMES = {
   reviewMs: 250,
   /** How often the leader compares all refs of a repository with the forge. */
   pollMs: 60_000,
-  /** How long the leader waits for the delivery of a push of which it has learned otherwise. */
-  deliveryMs: 5000,
   /** How long after its last change a commit's statuses are read back. A request of a former leader may arrive late. */
   verifyMs: 10_000,
   /** How long the statuses of a commit that the forge may have deleted are posted again. */

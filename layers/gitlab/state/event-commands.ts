@@ -51,6 +51,7 @@ import {
   type RepositoryHead,
 } from '../rules/forges/repository.ts';
 import {
+  baseOfPush,
   EVENT_ENDS,
   type EventWithRef,
   isOfForge,
@@ -72,7 +73,7 @@ import { findRepository, POSITION_FIELDS, projectsOfRepository, refuseMoreRefs }
 
 // These commands move events through their stages. rules/forges/repository-event.ts has an overview.
 
-type NewEvent = Pick<RepositoryEvent, 'id' | 'cause' | 'ref' | 'commit' | 'movedFrom' | 'stage' | 'variables'>;
+type NewEvent = Pick<RepositoryEvent, 'id' | 'cause' | 'ref' | 'commit' | 'stage' | 'variables'>;
 
 /** Stores a delivery, or a change of a ref that the leader has found. */
 export const receiveRepositoryEvent = defineLogCommand({
@@ -84,24 +85,16 @@ export const receiveRepositoryEvent = defineLogCommand({
     cause: oneOf('delivery', 'poll'),
     ref: orNull(matching(FULL_REF)),
     commit: orNull(matching(COMMIT_ID)),
-    movedFrom: optional(matching(COMMIT_ID)),
     /** Why the event starts nothing, if that is already known. */
     ignored: optional(isName),
   },
   feature: 'repositories',
   scope: null,
   system: 'may',
-  apply(changes, { id, event, cause, ref, commit, movedFrom, ignored = ref === null ? 'it names no ref' : undefined }) {
+  apply(changes, { id, event, cause, ref, commit, ignored = ref === null ? 'it names no ref' : undefined }) {
     const stage =
       ignored === undefined ? ({ kind: 'received' } as const) : ({ kind: 'ignored', reason: ignored } as const);
-    return addEvent(changes, id, {
-      id: event,
-      cause,
-      ref,
-      commit,
-      ...(movedFrom !== undefined && { movedFrom }),
-      stage,
-    });
+    return addEvent(changes, id, { id: event, cause, ref, commit, stage });
   },
 });
 
@@ -297,8 +290,13 @@ function acceptEvent(
   const { position, before } = step;
   const { repositoryHeads } = changes.state.of(GitlabTables);
   const { commit } = position;
-  const movedFrom = received.movedFrom ?? repositoryHeads.get(headKey(received))?.commit ?? commit;
-  const event = { ...received, commit, ...(before !== null && { before }), ...(movedFrom !== commit && { movedFrom }) };
+  const movedFrom = baseOfPush(received, repositoryHeads.get(headKey(received)), waiting, position);
+  const event = {
+    ...received,
+    commit,
+    ...(before !== null && { before }),
+    ...(movedFrom !== undefined && { movedFrom }),
+  };
   if (isOfForge(event)) {
     const head = { ...position, repository: repository.id, project: event.project, ref: event.ref, event: event.id };
     const full = refuseMoreRefs(changes.state, repository, repositoryHeads.has(headKey(head)) ? 0 : 1);

@@ -100,7 +100,7 @@ export function pipelinesOfProtectedRefs(
 export function withdrawTrust(changes: ChangeSet, group: Group): void {
   const { state, now } = changes;
   changes.putGroup({ ...group, trust: 'unprotected', index: now.index });
-  for (const id of [...state.relations.membersOf(group.id).values()]) {
+  for (const id of Array.from(state.relations.membersOf(group.id).values())) {
     const job = state.jobs.get(id);
     const isProtected = job?.spec.secrets?.some(isSecretOfProtectedVariable) === true;
     if (job !== undefined && isProtected && !isLive(job))

@@ -43,7 +43,7 @@ export class JobKeys {
         'notSupported',
         'the job of a schedule gets the time at which it is due, so no other is equal',
       );
-    // It would get the results of unprotected refs.
+    // Such a job would get the results of unprotected refs.
     if (job.belowProtectedRef && !job.hasProtectedResults) throw new Rejection('notSupported', LOST_PROTECTION);
     // These values are read before the first await, so that they belong to one state.
     const moment = { readAt: applier.applied, secretsVersion: secretsVersionOf(state, job) };

@@ -285,11 +285,17 @@ describe(
       await waitUntil('the failure', hasFailed, { timeoutMs: 120_000 });
     });
 
-    it('is compared with the push before it, although that has had no pipeline yet', async () => {
-      const test = { script: 'grep pass result', except: { changes: ['*.md'] } };
-      const repo = await connectNew(cluster(), gitea, 'joined', { lint: { script: 'true' }, test });
-      repo.push('main', { 'README.md': '' });
-      expect(await repo.verdictOf(repo.push('main', { result: 'fail' }))).toBe('failure');
+    it('has the changes of the pushes that it has replaced', async () => {
+      const check = { script: 'git diff --name-only $CI_COMMIT_BEFORE_SHA | grep first' };
+      const repo = await connectNew(cluster(), gitea, 'joined', { check }, ['--constraint', 'os == linuxx']);
+      const isPreparing = (commit: string) => async () =>
+        (await repo.events()).find((event) => event.commit === commit && event.state === 'preparing') ?? null;
+      await waitUntil('the first event', isPreparing(repo.push('main', { first: '' })));
+      const commit = repo.push('main', { second: '' });
+      await waitUntil('the second event', isPreparing(commit));
+      const args = ['repo', 'connect', `${gitea.url}/${repo.name}`, '--constraint', 'os == linux', '--json'];
+      await repo.quorate(args, `${await gitea.createToken('joiner')}\n`);
+      expect(await repo.verdictOf(commit)).toBe('success');
     });
 
     it('gives a job that is played later the present variables of its project', async () => {

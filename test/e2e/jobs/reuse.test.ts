@@ -652,6 +652,8 @@ describe('reuse', needs('sandboxes'), () => {
         variables: { QUORATE_REUSE_SYSTEM: 'base' },
         emptied: { variables: { QUORATE_INPUTS: '!$UNSET/**' }, script: 'cat a' },
         nested: { variables: { LIST: '!./$FOLDER', FOLDER: '$UNSET/', QUORATE_INPUTS: '$LIST' }, script: 'cat a' },
+        percent: { variables: { EMPTY: '', QUORATE_INPUTS: '!a%EMPTY%' }, script: 'cat a' },
+        total: { variables: { QUORATE_INPUTS: '!.//**' }, script: 'cat a' },
         optional: { variables: { SKIPPED: 'b', QUORATE_INPUTS: 'a $UNSET !$SKIPPED' }, script: 'cat a' },
         kid: { trigger: { include: 'child.yml', strategy: 'depend' } },
       }),
@@ -659,7 +661,7 @@ describe('reuse', needs('sandboxes'), () => {
       a: '1',
     });
     await pipeline(path);
-    expect((await pipeline(path)).ran).toEqual(['emptied', 'nested', 'kid > hooked']);
+    expect((await pipeline(path)).ran).toEqual(['emptied', 'nested', 'percent', 'total', 'kid > hooked']);
   });
 
   it('does not bring back a result of the other section when a later run is deleted', async () => {

@@ -10,7 +10,7 @@ import {
   REUSE_IN_KEY,
   SPEC_IN_KEY,
 } from '../../../src/jobs/reuse-key.ts';
-import { reuseSchema } from '../../../src/jobs/reuse.ts';
+import { reuseSchema } from '../../../src/jobs/reuse-schema.ts';
 import { type JobSpec, jobSpecSchema } from '../../../src/jobs/spec.ts';
 import { NO_FACTS } from '../reuse-builders.ts';
 

@@ -83,8 +83,9 @@ export async function updateMirror(
       throw commitIsRefused(error) ? error : new ForgeUnreachable(errorMessage(error));
     });
   }
-  // After a force push, no ref leads to the commit before it. If the forge lacks it too, planning warns of that.
+  // After a force push, no ref leads to the commit before it.
   const before = predefined['CI_COMMIT_BEFORE_SHA'] ?? '';
+  // An error is ignored, because planning warns of a base that is missing.
   if (!/^0*$/.test(before)) await fetchCommit(folder, before).catch(() => undefined);
   return await fetchSubmodules({ folder, url, commit }, readable);
 }

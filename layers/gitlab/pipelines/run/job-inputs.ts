@@ -34,6 +34,9 @@ const OF_JOB = /\$\{?CI_JOB_NAME/;
 const HASH_OF_FILES = /\b[\da-f]{64}$/;
 /** Matches an entry of the list that names a variable. With `!`, the job does not get it. */
 const VARIABLE_ENTRY = /^(!?)env:(\w+)$/;
+/** Stands before the name of an empty variable. No value can contain it. */
+const EMPTY_MARK = '\0';
+const EXCLUDES_ALL = /^!(?:\.?\/)*(?:\.|\*|\*\*(?:\/\*\*?)?)?$/;
 
 /** What the variables of a job say about its inputs. */
 export interface DeclaredInputs {
@@ -126,7 +129,7 @@ function whyMustRun({ job, artifactsFrom, producers, environmentAbove }: DueJob,
 }
 
 function markedAsEmpty(key: string): CiVariable {
-  return { key, value: `$${key}`, raw: true };
+  return { key, value: `${EMPTY_MARK}${key}` };
 }
 
 /** An unset variable in `!$FOLDER/**` would leave out other files than meant, and a test runner may pass without them. */
@@ -136,9 +139,12 @@ function findEmptyExclusion(variables: Variables): string | null {
   const named = marked.flatMap(({ value }) => Array.from(value.matchAll(/\$\{?(\w+)/g), ([, key = '']) => key));
   const unset = [...new Set(named)].filter((key) => variables.get(key) === undefined).map(markedAsEmpty);
   const list = new Variables([...marked, ...unset]).expand(`$${INPUTS}`);
-  // A child pipeline gets the variables of its parent expanded, so there only the result shows it.
-  const [found] = /(?<!\S)!(?:\S*\$\S+|\/?(?!\S)|\/\*\*?(?:\/\*)?(?!\S))/.exec(list) ?? [];
-  return found === undefined ? null : `a variable in ${found} is empty`;
+  const exclusions = list.match(/(?<!\S)!\S*/g) ?? [];
+  const withEmpty = exclusions.find((entry) => entry.includes(EMPTY_MARK));
+  if (withEmpty !== undefined) return `a variable in ${withEmpty.replaceAll(EMPTY_MARK, '$')} is empty`;
+  // Inputs and the variables of a parent pipeline are replaced earlier, so only the result can show an empty one.
+  const total = exclusions.find((entry) => entry !== '!**' && EXCLUDES_ALL.test(entry));
+  return total === undefined ? null : `${total} leaves out all files; if that is meant, write !**`;
 }
 
 /**

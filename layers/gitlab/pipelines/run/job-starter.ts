@@ -126,10 +126,13 @@ export class JobStarter {
     if (record.event === undefined) return project;
     const isProtected = new Variables(predefined).expand('$CI_COMMIT_REF_PROTECTED') === 'true';
     const isOfFork = record.settings.template.access === 'own';
-    return variablesOfSettings(await client.pipelines.settings({ project: group.project })).filter(
+    const present = variablesOfSettings(await client.pipelines.settings({ project: group.project })).filter(
       (variable) =>
         (isProtected || !variable.protected) && !(isOfFork && variable.private) && !describesEvent(variable),
     );
+    // The sources were uploaded for the settings of git at the start.
+    const isOfGit = ({ key }: CiVariable): boolean => key.startsWith('GIT_');
+    return [...present.filter((variable) => !isOfGit(variable)), ...project.filter(isOfGit)];
   }
 
   async #usesDeclaredSizes(): Promise<boolean> {

@@ -53,12 +53,7 @@ export function judgeEvent(event: EventWithRef, facts: RefFacts): Judgement {
     const reason = `the ${name} has not changed since the cluster has recorded it`;
     return { kind: 'end', stage: { kind: 'ignored', reason }, isRefGone: false };
   }
-  // Nothing would show what a pipeline that has not passed has deployed, if a push in between has removed its commit.
-  const hasGap =
-    facts.previousStatus !== 'success' &&
-    (event.movedFrom ?? head?.commit) !== head?.commit &&
-    head?.event !== event.id;
-  return { kind: 'accept', before: facts.isInDoubt === true || hasGap ? null : baseOf(current, facts) };
+  return { kind: 'accept', before: facts.isInDoubt === true ? null : baseOf(current, facts) };
 }
 
 /**

@@ -3,13 +3,11 @@ import { parseJsonOrNull } from '../../../../src/base/parse-json.ts';
 import { shorten } from '../../../../src/base/text.ts';
 import { COMMIT_ID, FULL_REF, refOfPullRequest } from './repository.ts';
 
-/** What a webhook's request says. It names a ref to look at, and only `movedFrom` is believed without the forge. */
+/** What a webhook's request says. It only names a ref to look at, and nothing else of it is believed. */
 export interface WebhookDelivery {
   readonly ref: string | null;
   /** The commit to which the ref has moved, or null if the delivery does not say. */
   readonly commit: string | null;
-  /** For the push of a branch, the commit before it. The forge does not tell that afterwards. */
-  readonly movedFrom?: string;
   /** Why the delivery starts nothing. */
   readonly ignored?: string;
 }
@@ -18,7 +16,6 @@ const payloadSchema = z.object({
   repository: z.object({ full_name: z.string() }).nullish(),
   ref: z.string().nullish(),
   ref_type: z.string().nullish(),
-  before: z.string().nullish(),
   after: z.string().nullish(),
   action: z.string().nullish(),
   pull_request: z.object({ number: z.number(), head: z.object({ sha: z.string().nullish() }) }).nullish(),
@@ -45,26 +42,20 @@ export function readDelivery(kind: string, body: string, repository: string): We
   if (payload === undefined)
     return ignore('its body is not the JSON of an event: set the content type application/json');
   if (kind === 'ping') return ignore('it is the test of the webhook');
-  const { ref, before, after, action, pull_request: request } = payload;
+  const { ref, after, action, pull_request: request } = payload;
   const named = payload.repository?.full_name ?? 'no repository';
   if (named.toLowerCase() !== repository.toLowerCase()) return ignore(`it is about ${named}`);
   // For an annotated tag, `after` is not a commit.
-  if (kind === 'push' && ref)
-    return ref.startsWith('refs/tags/') ? deliveryOf(ref, null) : deliveryOf(ref, after, before);
+  if (kind === 'push' && ref) return deliveryOf(ref, ref.startsWith('refs/tags/') ? null : after);
   if (kind === 'delete' && ref) return deliveryOf(`refs/${payload.ref_type === 'tag' ? 'tags' : 'heads'}/${ref}`, null);
   if (kind !== 'pull_request' || !request) return ignore(`the event ${kind} starts no pipeline`);
   if (!ACTIONS.includes(action ?? '')) return ignore(`the action ${action} of a pull request starts no pipeline`);
   return deliveryOf(refOfPullRequest(request.number), action === 'closed' ? null : request.head.sha);
 }
 
-function deliveryOf(ref: string, after: string | null | undefined, before?: string | null): WebhookDelivery {
+function deliveryOf(ref: string, commit: string | null | undefined): WebhookDelivery {
   if (!FULL_REF.test(ref) || !ref.isWellFormed()) return ignore(`${ref} is no branch or tag, or its name is too long`);
-  if (!isCommit(after)) return { ref, commit: null };
-  return { ref, commit: after, ...(isCommit(before) && { movedFrom: before }) };
-}
-
-function isCommit(text: string | null | undefined): text is string {
-  return COMMIT_ID.test(text ?? '') && !/^0+$/.test(text ?? '');
+  return { ref, commit: commit && COMMIT_ID.test(commit) && !/^0+$/.test(commit) ? commit : null };
 }
 
 function ignore(reason: string): WebhookDelivery {

@@ -2,6 +2,7 @@ import type { GroupId, JobId } from '../../../../src/base/ids.ts';
 import type { Timestamp } from '../../../../src/base/time.ts';
 import type { RefTrust } from '../../../../src/jobs/ref-trust.ts';
 import type { VariableValues } from '../job/variables.ts';
+import type { RefPosition } from './repository.ts';
 
 /**
  * An event is a reason to look at one ref of a connected repository. It passes through these stages:
@@ -31,7 +32,7 @@ export interface RepositoryEvent {
   readonly commit: string | null;
   /** The commit with which `rules:changes` compares a push. It is absent if all files count as changed. */
   readonly before?: string;
-  /** The commit from which the event has moved its ref, if the cluster knew one. */
+  /** The result of `baseOfPush` when the event was first accepted. */
   readonly movedFrom?: string;
   /** The variables of a manual run. */
   readonly variables?: VariableValues;
@@ -83,6 +84,22 @@ export function hasStatus(event: Pick<RepositoryEvent, 'cause' | 'commit' | 'sta
 /** Returns whether the event has ended without a pipeline. */
 export function isPast({ stage }: Pick<RepositoryEvent, 'stage'>): boolean {
   return 'reason' in stage;
+}
+
+/**
+ * Returns the commit from which a push counts as having moved its ref, if one is known. A push that replaces one without
+ * a pipeline includes the changes of that.
+ * @param previous the event of the ref's head
+ */
+export function baseOfPush(
+  event: Pick<RepositoryEvent, 'movedFrom'>,
+  head: RefPosition | undefined,
+  previous: RepositoryEvent | undefined,
+  { commit }: RefPosition,
+): string | undefined {
+  const isReplaced = previous !== undefined && !isPast(previous) && previous.stage.kind !== 'started';
+  const base = event.movedFrom ?? (isReplaced ? previous.movedFrom : head?.commit);
+  return base === commit ? undefined : base;
 }
 
 export function commitKey({ repository, commit }: Pick<RepositoryEvent, 'repository' | 'commit'>): string {
