@@ -62,7 +62,7 @@ export async function gitPaths(folder: string, args: readonly string[]): Promise
 export interface GitRemote {
   /** How git reaches the server, such as `git@host:`. It may contain credentials. */
   readonly server: string;
-  /** The origin of its web pages, such as `https://host`. */
+  /** The URL of its web pages, such as `https://host`. */
   readonly web: string;
   readonly path: string;
 }

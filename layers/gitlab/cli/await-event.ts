@@ -1,4 +1,4 @@
-import { retryRequest } from '../../../node/client/retry-request.ts';
+import { nullOn, retryRequest } from '../../../node/client/retry-request.ts';
 import { sleep } from '../../../src/async/sleep.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
@@ -12,18 +12,27 @@ const PIPELINE_POLL_MS = 2000;
 /**
  * Waits until an event has its pipeline or has ended. It returns one that is still `received` if the forge cannot be
  * read for too long, because a schedule would otherwise skip its later runs without ever failing.
+ * @param signal cancels the job that prepares the event, and the pipeline if that job has already started it
+ * @throws the reason of the signal
  */
 export async function awaitEvent(
-  client: Pick<QuorateClient, 'call'>,
+  client: Pick<QuorateClient, 'call' | 'jobs' | 'pipelines'>,
   first: RepositoryEventView,
+  signal: AbortSignal,
 ): Promise<RepositoryEventView> {
   const giveUpAt = performance.now() + LIMITS.repositoryRunWaitMs;
   let event = first;
   while (event.state === 'preparing' || (event.state === 'received' && performance.now() < giveUpAt)) {
+    const { job } = event;
+    if (signal.aborted && job !== null) await retryRequest(() => client.jobs.cancel(job)).catch(nullOn('wrongState'));
     await sleep(POLL_MS);
     event = await retryRequest(() => client.call('GET /v1/repository-events/:id', { params: { id: first.id } }));
   }
-  return event;
+  // An event that is still received will run, so the caller must not report it as cancelled.
+  if (!signal.aborted || event.state === 'received') return event;
+  const { pipeline } = event;
+  if (pipeline !== null) await retryRequest(() => client.pipelines.cancel(pipeline));
+  throw signal.reason;
 }
 
 /** Waits until a pipeline has ended, waits for a manual job, or is stuck. */

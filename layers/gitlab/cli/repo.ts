@@ -9,6 +9,7 @@ import {
   plain,
   type Result,
   table,
+  undoneByInterrupt,
 } from '../../../node/cli/index.ts';
 import { nullOn, retryRequest } from '../../../node/client/retry-request.ts';
 import { UsageError } from '../../../node/client/usage-error.ts';
@@ -25,6 +26,8 @@ import { follow, ignoringHangups } from './follow.ts';
 import { prepareEvent } from './prepare-event.ts';
 import { parseVariables } from './read-settings.ts';
 import type { REPO } from './repo-commands.ts';
+
+const CANCELLING = 'quorate: cancelling the run; if you press Ctrl-C again, its pipeline can still start';
 
 export const repo: Action<typeof REPO> = {
   connect: (context, { address }, options) => connectRepository(context, address, options),
@@ -127,9 +130,15 @@ async function runRef(
   const repository = await findRepository(client, name, options.project);
   const body = { id: randomUUID(), ref: ref.startsWith('refs/') ? ref : `refs/heads/${ref}`, variables };
   const params = { id: repository.id };
-  const received = await client.call('POST /v1/repositories/:id/events', { params, body, repeat: 'always' });
   if (repository.problem !== null) await context.print({ note: plain(`quorate: warning: ${repository.problem}`) });
-  const event = await awaitEvent(client, received);
+  // A token may lack the right to cancel, so the message promises nothing.
+  const interrupted = `the run was interrupted; to see its result: quorate repo show ${repository.name}`;
+  const event = await undoneByInterrupt(context, interrupted, async (signal) => {
+    // A write error can be ignored here, because the stream throws it again at the next write.
+    signal.addEventListener('abort', () => void context.print({ note: CANCELLING }).catch(() => undefined));
+    const received = await client.call('POST /v1/repositories/:id/events', { params, body, repeat: 'always' });
+    return await awaitEvent(client, received, signal);
+  });
   if (event.state === 'received') {
     const note = 'quorate: the forge could not be read in time (repositoryRunWaitMs); the pipeline starts once it can';
     return { value: { pipeline: null, event }, note, exitCode: EXIT.failed };

@@ -3,7 +3,7 @@ import { Rejection } from '../../../src/base/errors.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import type { PipelineSettingsView } from '../api/pipeline-view.ts';
 import { MIRROR_FOLDER, type Preparation } from '../rules/forges/preparation.ts';
-import { nameOfRepository } from '../rules/forges/repository.ts';
+import { nameOfRepository, serverOfRepository } from '../rules/forges/repository.ts';
 import { Variables } from '../rules/job/variables.ts';
 import { formatProblem } from './config/problem.ts';
 import { planRun } from './plan-run.ts';
@@ -93,16 +93,13 @@ function projectOptions(preparation: Preparation, stored: PipelineSettingsView):
   const reserved = Object.keys(variables).find((key) => EVENT_VARIABLE.test(key));
   if (reserved !== undefined)
     throw new Rejection('invalidRequest', `${reserved} describes the event, so it cannot be set`);
-  const predefined = {
-    ...preparation.predefined,
-    CI_COMMIT_SHA: commit,
-    CI_PROJECT_PATH: nameOfRepository({ url }),
-    CI_PROJECT_URL: url,
-  };
+  const predefined = { ...preparation.predefined, CI_COMMIT_SHA: commit };
+  const server = serverOfRepository({ url });
   return {
     project,
     ref: commit,
     isPushed: true,
+    remote: { server: `${server}/`, web: server, path: nameOfRepository({ url }) },
     images: settings.images,
     allowedHosts: [...stored.allowIncludes, new URL(url).host],
     storedVariables: variablesOfSettings(stored).filter((variable) => trust !== 'fork' || !variable.private),

@@ -19,8 +19,9 @@ export async function createTeam(cluster: TestCluster, project: string, forge: s
     const grants = [{ projects: [project], scopes: [...ROLES[role]] }];
     const { token } = await admin.tokens.create({ name: `${project}-${role}`, grants });
     const env = { QUORATE_URL: urls.join(), QUORATE_TOKEN: token };
-    const quorate = (args: readonly string[], typed?: string) => startHere(args, env, typed).ended;
-    return { client: new QuorateClient({ urls, token }), quorate };
+    const start = (args: readonly string[], typed?: string) => startHere(args, env, typed);
+    const quorate = (args: readonly string[], typed?: string) => start(args, typed).ended;
+    return { client: new QuorateClient({ urls, token }), start, quorate };
   };
   return { ...(await withRole('maintainer')), withRole };
 }
@@ -32,6 +33,7 @@ export async function connectNew(
   project: string,
   config: object,
   flags: readonly string[] = [],
+  forge = gitea.url,
 ) {
   const name = `dev/${project}`;
   const team = await createTeam(cluster, project, gitea.url);
@@ -41,7 +43,7 @@ export async function connectNew(
   copy.git('remote', 'add', 'origin', gitea.pushUrl(name));
   copy.git('push', 'origin', 'main');
   const connect = async (token: string) =>
-    await team.quorate(['repo', 'connect', `${gitea.url}/${name}`, '--cpu', '0.1', '--json', ...flags], `${token}\n`);
+    await team.quorate(['repo', 'connect', `${forge}/${name}`, '--cpu', '0.1', '--json', ...flags], `${token}\n`);
   const connected = await connect(await gitea.createToken(project));
   expect(connected.code, connected.stdout + connected.stderr).toBe(0);
   const { id } = JSON.parse(connected.stdout).repository as { id: string };

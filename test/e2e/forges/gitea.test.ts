@@ -1,5 +1,5 @@
 import { createHmac } from 'node:crypto';
-import { createServer } from 'node:http';
+import { createServer, request } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { Gitea } from '../../support/forges/gitea.ts';
@@ -208,6 +208,39 @@ describe('a repository of Gitea', { ...needs('gitea', 'sandboxes'), timeout: 240
     };
     expect(await stateFor('fail')).toBe(1);
     expect(await stateFor('pass')).toBe(0);
+  });
+
+  it('starts no pipeline for a run that is interrupted while it is prepared', async () => {
+    const repo = await connectNew(cluster(), gitea, 'regrets', { check: CHECK }, ['--constraint', 'absent == yes']);
+    const run = repo.start(['repo', 'run', repo.name, 'main']);
+    await waitUntil('the preparation', async () => (await repo.events()).find(({ job }) => job !== null) ?? null);
+    run.interrupt();
+    expect(await run.ended).toMatchObject({ code: 130, stderr: expect.stringContaining('the run was interrupted') });
+    expect(await repo.events()).toContainEqual(
+      expect.objectContaining({ cause: 'web', state: 'failed', pipeline: null }),
+    );
+  });
+
+  it('includes projects of a forge whose address has a path', async () => {
+    const proxy = createServer((asked, answer) => {
+      const { method, headers, url = '' } = asked;
+      if (!url.startsWith('/forge/')) return void answer.writeHead(404).end();
+      const passed = request(gitea.url + url.slice('/forge'.length), { method, headers }, (answered) =>
+        answered.pipe(answer.writeHead(answered.statusCode!, answered.headers)),
+      );
+      asked.pipe(passed).on('error', () => answer.destroy());
+    });
+    const forge = `http://127.0.0.1:${await freePort()}/forge`;
+    proxy.listen(Number(new URL(forge).port), '127.0.0.1');
+    onTestFinished(() => proxy.close().closeAllConnections());
+    const repo = await connectNew(cluster(), gitea, 'below', { check: CHECK }, [], forge);
+    repo.push('templates', {
+      'jobs.yml': JSON.stringify({ show: { script: 'echo "at $CI_SERVER_URL $CI_PROJECT_URL."' } }),
+    });
+    const include = { project: repo.name, ref: 'templates', file: 'jobs.yml' };
+    const commit = repo.push('work', { '.gitlab-ci.yml': JSON.stringify({ include }) });
+    expect(await repo.verdictOf(commit)).toBe('success');
+    expect(await repo.logOf(commit)).toContain(`at ${forge} ${forge}/${repo.name}.`);
   });
 
   it('continues with the token that connects it again', async () => {

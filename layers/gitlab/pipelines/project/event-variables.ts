@@ -171,7 +171,9 @@ function projectVariables(remote: Pick<GitRemote, 'web' | 'path'>, given: Variab
   const { CI_PROJECT_NAME: name = posix.basename(known), CI_PROJECT_NAMESPACE: namespace = posix.dirname(known) } =
     given;
   const path = given['CI_PROJECT_PATH'] ?? posix.join(namespace, name);
-  const { origin, host, hostname, port, protocol } = URL.parse(given['CI_SERVER_URL'] ?? '') ?? new URL(remote.web);
+  const givenServer = URL.parse(given['CI_SERVER_URL'] ?? '');
+  const server = givenServer?.origin ?? remote.web;
+  const { host, hostname, port, protocol } = givenServer ?? new URL(remote.web);
   const root = namespace.replace(/\/.*/, '');
   return {
     CI_PROJECT_PATH: path,
@@ -182,15 +184,15 @@ function projectVariables(remote: Pick<GitRemote, 'web' | 'path'>, given: Variab
     CI_PROJECT_NAMESPACE_SLUG: slugOf(namespace),
     CI_PROJECT_ROOT_NAMESPACE: root,
     CI_PROJECT_ROOT_NAMESPACE_SLUG: slugOf(root),
-    CI_PROJECT_URL: `${origin}/${path}`,
-    CI_REPOSITORY_URL: `${origin}/${path}.git`,
-    CI_SERVER_URL: origin,
+    CI_PROJECT_URL: `${server}/${path}`,
+    CI_REPOSITORY_URL: `${server}/${path}.git`,
+    CI_SERVER_URL: server,
     CI_SERVER_FQDN: host,
     CI_SERVER_HOST: hostname,
     CI_SERVER_PORT: port || (protocol === 'http:' ? '80' : '443'),
     CI_SERVER_PROTOCOL: protocol.slice(0, -1),
-    CI_API_V4_URL: `${origin}/api/v4`,
-    CI_API_GRAPHQL_URL: `${origin}/api/graphql`,
+    CI_API_V4_URL: `${server}/api/v4`,
+    CI_API_GRAPHQL_URL: `${server}/api/graphql`,
   };
 }
 

@@ -48,6 +48,8 @@ export interface OpenProjectOptions extends SourceSettings {
   readonly images?: PlanRequest['images'];
   /** Set if the commit comes from the forge, so that it has no local changes. */
   readonly isPushed?: true;
+  /** The server and the path of the project. By default they come from git, which takes a server's own path for a group. */
+  readonly remote?: GitRemote;
   /** Set if the project lets only its connected repositories run as a protected ref. */
   readonly isNeverProtected?: boolean;
   /** Asks whether local changes may have these protected variables. Without it, they may. */
@@ -83,7 +85,7 @@ export async function openProject(settings: OpenProjectOptions, env: NodeJS.Proc
   const { storedVariables = [], variablesFiles = [], variables: given = [], inputs = {} } = settings;
   await using cleanup = new AsyncDisposableStack();
   const { checkout, path, repository, isIgnored } = await openCheckout(cleanup, settings);
-  const remote = await checkout.remote();
+  const remote = settings.remote ?? (await checkout.remote());
   const ofFiles = variablesFiles.flatMap(({ variables }) => variables);
   const read = [...storedVariables, ...ofFiles];
   const warnings: string[] = [];

@@ -9,7 +9,11 @@ it.each([
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   let state = first;
-  const waiting = awaitEvent({ call: async () => ({ state }) } as never, { id: 'e', state } as never);
+  const waiting = awaitEvent(
+    { call: async () => ({ state }) } as never,
+    { id: 'e', state } as never,
+    new AbortController().signal,
+  );
   await vi.advanceTimersByTimeAsync(LIMITS.repositoryRunWaitMs + 1000);
   state = 'started';
   await vi.advanceTimersByTimeAsync(1000);
