@@ -9,8 +9,11 @@ export interface HelperResult {
   readonly output: string;
 }
 
-/** Runs a short command of the system. Never rejects. */
-export type RunHelper = (command: readonly string[]) => Promise<HelperResult>;
+/**
+ * Runs a short command of the system. Never rejects.
+ * @param stdout a descriptor of this process that replaces the command's standard output
+ */
+export type RunHelper = (command: readonly string[], stdout?: number) => Promise<HelperResult>;
 
 export function createRunHelper({
   launcher,
@@ -19,7 +22,7 @@ export function createRunHelper({
   readonly launcher: Pick<ProcessLauncher, 'launch'>;
   readonly makeMemoryFile: MakeMemoryFile;
 }): RunHelper {
-  return (argv) =>
+  return (argv, stdout) =>
     new Promise((resolve) => {
       let output: MemoryFile | null = null;
       function end(problem: string | null): void {
@@ -30,7 +33,7 @@ export function createRunHelper({
       try {
         const written = makeMemoryFile('');
         output = written;
-        const streams = { stdin: '/dev/null', stdout: written.path, stderr: written.path };
+        const streams = { stdin: '/dev/null', stdout: written.path, stderr: written.path, outputEnds: [stdout] };
         const request = { executable: argv[0] ?? '', argv, env: { PATH: DEFAULT_PATH }, cwd: '/', ...streams };
         launcher.launch(request, {
           failed: end,

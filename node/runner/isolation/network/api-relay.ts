@@ -37,10 +37,10 @@ function listen({ logger }: { readonly logger: Logger }, host: string, port: num
   });
 }
 
-/** Creates a server that passes each of its connections on to this address of the job API. It does not listen yet. */
+/** Creates a server that passes each of its connections on to this address. It does not listen yet. */
 export function createApiRelay({ logger }: { readonly logger: Logger }, host: string, port: number): Server {
-  const server = createServer({ allowHalfOpen: true }, (client) => {
-    const api = connect({ host, port, allowHalfOpen: true });
+  const server = createServer({ allowHalfOpen: true, noDelay: true }, (client) => {
+    const api = connect({ host, port, allowHalfOpen: true, noDelay: true });
     for (const [from, to] of [
       [client, api],
       [api, client],

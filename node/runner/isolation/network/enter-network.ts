@@ -14,6 +14,9 @@ const CLONE_NEWNET = 0x40000000;
  */
 const LATER_OPTION = '--map-host-loopback';
 
+/** This option came with the release 2024_10_30, which has also repaired the forwarding of ports. */
+const OPTION_OF_REPAIRED_FORWARDING = '--host-lo-to-ns-lo';
+
 const GUARD_LOOPBACK = shellCode(readFileSync(new URL('./guard-loopback.sh', import.meta.url), 'utf8'));
 
 /**
@@ -63,9 +66,21 @@ export async function createInNetworkOf(): Promise<InNetworkOf> {
  * @returns null if this pasta filters them itself, or a string that describes what is missing
  */
 export async function findLoopbackGuard(runHelper: RunHelper, pasta: string): Promise<LoopbackGuard | string | null> {
-  const { problem } = await runHelper(['/bin/sh', '-c', `"$0" --help 2>&1 | grep -q -e ${LATER_OPTION}`, pasta]);
-  if (problem === null) return null;
+  if (await hasOption(runHelper, pasta, LATER_OPTION)) return null;
   if (findCommand('ip', { path: DEFAULT_PATH, cwd: '/' }).kind !== 'found') return 'install iproute2';
   const script = `PATH=${DEFAULT_PATH}\n${GUARD_LOOPBACK}`;
   return async (enter) => (await runHelper([...enter, '/bin/sh', '-c', script])).problem;
+}
+
+/**
+ * Returns whether a pasta forwards ports reliably. Once a receiver has been slower than its sender, an older one keeps the
+ * last bytes of a transfer in its pipe, so that most uploads and downloads of some ten megabytes never end.
+ */
+export function forwardsReliably(runHelper: RunHelper, pasta: string): Promise<boolean> {
+  return hasOption(runHelper, pasta, OPTION_OF_REPAIRED_FORWARDING);
+}
+
+async function hasOption(runHelper: RunHelper, pasta: string, option: string): Promise<boolean> {
+  const { problem } = await runHelper(['/bin/sh', '-c', `"$0" --help 2>&1 | grep -q -e ${option}`, pasta]);
+  return problem === null;
 }

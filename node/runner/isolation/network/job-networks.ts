@@ -1,5 +1,5 @@
 import { closeSync, readFileSync, readlinkSync, writeSync } from 'node:fs';
-import { BoundSocket, type Server } from 'node:net';
+import type { Server } from 'node:net';
 import type { Logger } from 'pino';
 import { errorCode, Fault } from '../../../../src/base/errors.ts';
 import { shellCode } from '../../../../src/base/shell-code.ts';
@@ -12,10 +12,12 @@ import type { InputPipe } from '../../system/make-pipe.ts';
 import { NSENTER } from '../users/job-account.ts';
 import { createApiRelay, type OpenApiPort } from './api-relay.ts';
 import type { InNetworkOf, LoopbackGuard } from './enter-network.ts';
+import type { ListenInside } from './listen-inside.ts';
 import { type HolderDependencies, type HolderListener, startHolder } from './namespace-holder.ts';
 import { forwardingOptions, readResolver } from './resolver.ts';
 
 const SHELL = '/bin/sh';
+const LOOPBACK = '127.0.0.1';
 const HOLD = shellCode(readFileSync(new URL('./hold-network.sh', import.meta.url), 'utf8'));
 /** The message that the wrapper from `JobNetwork.enter` prints if the network could not be created. */
 export const NO_NETWORK = 'its network could not be made';
@@ -98,12 +100,15 @@ export interface JobNetworksDependencies extends HolderDependencies {
   readonly openApiPort: OpenApiPort;
   /** The function that enters a network directly, or null for a process without root. */
   readonly inNetworkOf: InNetworkOf | null;
+  readonly listenInside: ListenInside;
   readonly guardLoopback: LoopbackGuard | null;
 }
 
 export interface JobNetworksOptions {
   /** The path of pasta, which connects a namespace without any privilege. */
   readonly pasta: string;
+  /** Who passes on the connections to the job API and to adb. `forwardsReliably` says why pasta may not. */
+  readonly forwarder: 'pasta' | 'runner';
   readonly isRoot: boolean;
   /**
    * The beginning of a command that runs the rest in another user namespace, to which `isRoot` then refers. It is empty
@@ -132,6 +137,17 @@ interface Namespace {
   /** The callbacks that get the pid once the namespace is ready, or null if it could not be made. */
   readonly waiting: Set<(pid: number | null) => void>;
   end(): void;
+}
+
+/** A port in a job's network that leads to an address of the machine. */
+interface Forward {
+  readonly inside: Address;
+  readonly target: Address;
+}
+
+interface Address {
+  readonly host: string;
+  readonly port: number;
 }
 
 interface Unused {
@@ -271,18 +287,17 @@ exec ${NSENTER} --target "$pid" ${options.join(' ')} -- "$@" ${fd}<&-`;
 
   #make(kind: string, { reach, adbPort, isPrivileged }: WantedNetwork, target: ApiTarget | null): Namespace {
     const { logger } = this.#dependencies;
-    let relay: Server | null = null;
+    const { within, pasta, forwarder } = this.#options;
+    const forwards = forwardsTo(target, adbPort);
+    const relays = new Set<Server>();
     const ready = (pid: number | null): void => {
-      if (pid !== null && target !== null && isPrivileged) relay = this.#serveNested(pid, target);
       namespace.pid = pid;
       for (const notify of namespace.waiting) notify(pid);
       namespace.waiting.clear();
     };
     const command = async () => {
-      const ports = target === null ? [] : [await this.#portOf(target)];
-      if (adbPort !== undefined) ports.push(`${DEFAULT_ADB_PORT}:${adbPort}`);
-      const options = this.#pastaOptions(reach, ports.join(',') || 'none');
-      return [...this.#options.within, this.#options.pasta, ...options, '--', SHELL, '-c', HOLD];
+      const ports = forwarder === 'pasta' ? await Promise.all(forwards.map((one) => this.#portOf(one))) : [];
+      return [...within, pasta, ...this.#pastaOptions(reach, ports.join(',') || 'none'), '--', SHELL, '-c', HOLD];
     };
     const ended = (problem: string): void => {
       if (!namespace.isOver) {
@@ -292,9 +307,26 @@ exec ${NSENTER} --target "$pid" ${options.join(' ')} -- "$@" ${fd}<&-`;
       }
       ready(null);
     };
+    const prepare = async (pid: number): Promise<string | null> => {
+      const problem = await this.#secure(pid, reach);
+      if (problem !== null) return problem;
+      const relay = async (forward: Forward): Promise<void> => {
+        const server = await this.#relay(pid, forward);
+        if (namespace.isOver) server.close();
+        else relays.add(server);
+      };
+      if (forwarder === 'runner') await Promise.all(forwards.map(relay));
+      if (target !== null && isPrivileged && this.#dependencies.inNetworkOf !== null) {
+        // Listening on all addresses is safe, because pasta forwards no connections into the job's network.
+        await relay({ inside: { host: '0.0.0.0', port: NESTED_API_PORT }, target }).catch((err: unknown) =>
+          logger.warn({ err }, 'the nested containers of a job cannot reach the API'),
+        );
+      }
+      return null;
+    };
     const end = startHolder(this.#dependencies, command, {
       ready: (pid) => {
-        void this.#secure(pid, reach)
+        void prepare(pid)
           .catch(String)
           .then((problem) => {
             if (problem !== null) ended(problem);
@@ -312,28 +344,23 @@ exec ${NSENTER} --target "$pid" ${options.join(' ')} -- "$@" ${fd}<&-`;
       end() {
         if (!namespace.isOver) end();
         namespace.isOver = true;
-        // The relay is closed too, because its socket would keep the namespace alive.
-        relay?.close();
+        // The relays are closed too, because their sockets would keep the namespace alive.
+        for (const relay of relays) relay.close();
+        relays.clear();
       },
     };
     return namespace;
   }
 
   /**
-   * Serves the job API to nested networks, because pasta serves it only on the loopback interface. Listening on all
-   * addresses is safe: the socket is in the job's network, and pasta forwards no connections into that network.
-   * @returns null on a failure, which matters only to a job whose nested containers use the API
+   * Serves a port in the network of the process `pid`.
+   * @throws Fault or a system error
    */
-  #serveNested(pid: number, { host, port }: ApiTarget): Server | null {
-    const { logger, inNetworkOf } = this.#dependencies;
-    if (inNetworkOf === null) return null;
-    try {
-      const socket = inNetworkOf(pid, () => new BoundSocket({ host: '0.0.0.0', port: NESTED_API_PORT }));
-      return createApiRelay({ logger }, host, port).listen(socket);
-    } catch (err) {
-      logger.warn({ err }, 'the nested containers of a job cannot reach the API');
-      return null;
-    }
+  async #relay(pid: number, { inside, target }: Forward): Promise<Server> {
+    const { logger, listenInside } = this.#dependencies;
+    const server = createApiRelay({ logger }, target.host, target.port);
+    await listenInside(server, { ...inside, pid, enter: this.#enterCommand(pid) });
+    return server;
   }
 
   /** Checks and guards the network of the process `pid`. Returns why jobs must not join it, or null. */
@@ -353,11 +380,9 @@ exec ${NSENTER} --target "$pid" ${options.join(' ')} -- "$@" ${fd}<&-`;
     return this.#options.isRoot ? ['--net'] : ['--user', '--net', '--preserve-credentials'];
   }
 
-  /**
-   * Returns the forward of the API's port in pasta's notation: the port inside, and that of the machine if it differs.
-   */
-  async #portOf({ host, port }: ApiTarget): Promise<string> {
-    return DIRECT.has(host) ? String(port) : `${port}:${await this.#dependencies.openApiPort(host, port)}`;
+  /** Returns a forward in pasta's notation: the port inside, and that of the machine's loopback interface. */
+  async #portOf({ inside, target: { host, port } }: Forward): Promise<string> {
+    return `${inside.port}:${DIRECT.has(host) ? port : await this.#dependencies.openApiPort(host, port)}`;
   }
 
   #pastaOptions(reach: Reach, forwarded: string): readonly string[] {
@@ -392,12 +417,10 @@ function hasClosedConnections(pid: number): boolean {
   return !/ tw 0 /.test(readTextOrEmpty(`/proc/${pid}/net/sockstat`));
 }
 
-interface ApiTarget {
+interface ApiTarget extends Address {
   readonly url: string;
   /** The same address, as jobs reach it. */
   readonly inside: string;
-  readonly host: string;
-  readonly port: number;
 }
 
 /**
@@ -410,7 +433,18 @@ export function parseApiTarget(url: string): ApiTarget {
   const { hostname, port } = new URL(url);
   const host = hostname.replaceAll(/^\[|\]$/g, '');
   const number = Number(port || 80);
-  return { url, inside: DIRECT.has(host) ? url : `http://127.0.0.1:${number}`, host, port: number };
+  return { url, inside: DIRECT.has(host) ? url : `http://${LOOPBACK}:${number}`, host, port: number };
+}
+
+function forwardsTo(api: Address | null, adbPort: number | undefined): readonly Forward[] {
+  const forward = (port: number, target: Address): Forward => ({
+    inside: { host: target.host === '::1' || target.host === '::' ? '::1' : LOOPBACK, port },
+    target,
+  });
+  return [
+    ...(api === null ? [] : [forward(api.port, api)]),
+    ...(adbPort === undefined ? [] : [forward(DEFAULT_ADB_PORT, { host: LOOPBACK, port: adbPort })]),
+  ];
 }
 
 /** Writes to a pipe, unless the process that waits for the text has ended. */

@@ -6,8 +6,9 @@ import { findCommand } from '../../system/find-command.ts';
 import { chooseMakeInputPipe, chooseMakePipe } from '../../system/make-pipe.ts';
 import { createMakeMemoryFile } from '../../system/memory-file.ts';
 import { createApiRelays } from './api-relay.ts';
-import { createInNetworkOf, findLoopbackGuard } from './enter-network.ts';
+import { createInNetworkOf, findLoopbackGuard, forwardsReliably } from './enter-network.ts';
 import { JobNetworks } from './job-networks.ts';
+import { listenAsRoot, listenThroughHelper } from './listen-inside.ts';
 
 /**
  * Opens the networks that all isolations share.
@@ -26,9 +27,12 @@ export async function openJobNetworks({
   const pasta = findCommand('pasta', { path, cwd: '/' });
   if (pasta.kind !== 'found') return 'install passt, which provides pasta';
   const makeMemoryFile = await createMakeMemoryFile();
-  const guardLoopback = await findLoopbackGuard(createRunHelper({ launcher, makeMemoryFile }), pasta.executable);
+  const runHelper = createRunHelper({ launcher, makeMemoryFile });
+  const guardLoopback = await findLoopbackGuard(runHelper, pasta.executable);
   if (typeof guardLoopback === 'string') return guardLoopback;
   const isRoot = process.getuid?.() === 0;
+  const inNetworkOf = isRoot ? await createInNetworkOf() : null;
+  const forwarder = (await forwardsReliably(runHelper, pasta.executable)) ? 'pasta' : 'runner';
   return new JobNetworks(
     {
       logger,
@@ -38,8 +42,9 @@ export async function openJobNetworks({
       makeMemoryFile,
       guardLoopback,
       openApiPort: createApiRelays({ logger }),
-      inNetworkOf: isRoot ? await createInNetworkOf() : null,
+      inNetworkOf,
+      listenInside: inNetworkOf === null ? await listenThroughHelper(runHelper) : listenAsRoot(inNetworkOf),
     },
-    { pasta: pasta.executable, isRoot, within: [] },
+    { pasta: pasta.executable, forwarder, isRoot, within: [] },
   );
 }

@@ -36,9 +36,10 @@ async function setUp(filesMax: number, script = 'exec cat') {
       makeMemoryFile: limited(await createMakeMemoryFile()),
       openApiPort: () => Promise.reject(new Error('no port is free')),
       inNetworkOf: null,
+      listenInside: () => Promise.reject(new Error('no port is free')),
       guardLoopback: null,
     },
-    { pasta, isRoot: true, within: [] },
+    { pasta, forwarder: 'pasta', isRoot: true, within: [] },
   );
   const descriptors = () => readdirSync('/proc/self/fd').length;
   const before = descriptors();

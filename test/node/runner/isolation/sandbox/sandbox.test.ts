@@ -12,8 +12,9 @@ import {
   renameSync,
   writeFileSync,
 } from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { runnerLayout, runnerRoot } from '../../../../../node/platform/attempts/attempt-layout.ts';
 import { enterSandbox } from '../../../../../node/runner/isolation/sandbox/sandbox-commands.ts';
@@ -190,7 +191,10 @@ describe('a job in a sandbox', needs('sandboxes'), () => {
     expect(node.output(later)).toBe('public\n');
     await expectSameInside(node);
     await expectPortsInside(node);
+    await expectWholeUploads(node);
   });
+
+  test('delivers the last bytes of uploads to a slow job API', () => expectWholeUploads(shared()));
 
   test('runs as a different user from plain jobs', needs('root'), async () => {
     const look = script('id -u; id -g; echo > x; cat');
@@ -248,6 +252,31 @@ describe('a job in a sandbox', needs('sandboxes'), () => {
 
 function expectPortsInside(node: ConnectedNode): Promise<void> {
   return expectOwnPorts(node, (command) => node.start({ command: [...command] }, { isolation: 'sandbox' }));
+}
+
+/** The server answers before the job closes its connection, because that would flush the bytes that an old pasta keeps. */
+async function expectWholeUploads(node: ConnectedNode): Promise<void> {
+  const bytes = 50_000_123;
+  const readSlowly = async (socket: Socket) => {
+    let received = 0;
+    for await (const chunk of socket) {
+      received += chunk.length;
+      if (received === bytes) socket.write('whole\n');
+      else if (received % 2 ** 21 < chunk.length) await sleep(10);
+    }
+  };
+  const server = createServer((socket) => void readSlowly(socket));
+  onTestFinished(() => void server.close());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const { port } = server.address() as AddressInfo;
+  const upload = `exec 3<>/dev/tcp/127.0.0.1/${port}; head -c ${bytes} /dev/zero >&3; head -n 1 <&3`;
+  const env = { QUORATE_URL: `http://127.0.0.1:${port}` };
+  const key = node.start(
+    { command: ['bash', '-c', `for _ in 1 2 3; do ${upload}; done`] },
+    { isolation: 'sandbox', env },
+  );
+  await node.ended(key);
+  expect(node.output(key)).toBe('whole\n'.repeat(3));
 }
 
 /** Compares what a job in a sandbox and a command that enters it can see and do. */
