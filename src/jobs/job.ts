@@ -124,6 +124,9 @@ export interface AttemptEnd {
   readonly causedBy?: 'machine' | 'preparation' | 'stoppedRunner';
 }
 
+/** The words in the reason of an attempt that has run without some of its limits. */
+export const UNENFORCED_LIMITS = 'its machine could not enforce its limits';
+
 /** The tree of the files that an attempt produced. */
 export interface AttemptOutputTree {
   /** The digest of its root, for example `sha256:…`. */

@@ -300,6 +300,11 @@ export function cancelJob(job: Job, mode: 'any' | 'queued', by: string, now: Mom
   }
 }
 
+/** Whether a job has ended because this principal has cancelled it, or its group. */
+export function wasCancelledBy(job: Job, by: string): boolean {
+  return job.state === 'cancelled' && job.reason === `cancelled by ${by}`;
+}
+
 export interface AttemptLoss {
   readonly reason: string;
   /**

@@ -1,7 +1,10 @@
+import { jobPrincipalId } from '../access/auth.ts';
 import type { CacheSection } from '../access/cache-section.ts';
+import type { JobId } from '../base/ids.ts';
 import { LIMITS } from '../base/limits.ts';
 import { parseDuration } from '../base/units.ts';
-import { isFinal, type Job } from './job.ts';
+import { type AttemptEnd, type EndedAttempt, type FinalJob, isFinal, type Job, UNENFORCED_LIMITS } from './job.ts';
+import { wasCancelledBy } from './lifecycle.ts';
 import { ranOutOfMemory } from './more-memory.ts';
 import { type ResultKey, SYSTEM_LABEL } from './reuse.ts';
 import type { JobSpec } from './spec.ts';
@@ -48,7 +51,28 @@ export function whyNotReusable(job: Job): 'tainted' | 'unsuccessful' | null {
   if (past.some(({ outcome }) => outcome === 'failed' || outcome === 'timedOut')) return 'unsuccessful';
   if (reuse?.kind === 'miss' && reuse.miss.cause === 'fresh' && reuse.miss.earlier !== undefined) return 'unsuccessful';
   if (endedWithoutVerdict(job) || past.some(ranOutOfMemory)) return 'unsuccessful';
+  if (past.some(hasDoubtfulSuccess)) return 'tainted';
   return reuse?.kind === 'miss' && reuse.isTainted === true ? 'tainted' : null;
+}
+
+/** Returns the job with a mark that keeps other jobs from reusing its result. A job without a key needs none. */
+export function tainted<Marked extends Job>(job: Marked): Marked {
+  const { reuse } = job;
+  if (reuse?.kind !== 'miss' || reuse.key === undefined || reuse.isTainted) return job;
+  return { ...job, reuse: { ...reuse, isTainted: true } };
+}
+
+/**
+ * Whether the end of a job taints its parent, which may go on without the result of a child that has not succeeded. A parent
+ * that cancels its own child has decided that by itself.
+ */
+export function taintsParent(child: FinalJob, parent: JobId): boolean {
+  return child.state !== 'succeeded' && !wasCancelledBy(child, jobPrincipalId(parent));
+}
+
+/** Whether an attempt has succeeded although it was killed in part for its memory, or ran without its limits. */
+export function hasDoubtfulSuccess(end: AttemptEnd | EndedAttempt): boolean {
+  return end.outcome === 'succeeded' && (ranOutOfMemory(end) || end.reason?.includes(UNENFORCED_LIMITS) === true);
 }
 
 function endedWithoutVerdict({ state }: Job): boolean {

@@ -30,6 +30,7 @@ export const MISS_CAUSES = [
   'tainted',
   'evicted',
   'otherSystem',
+  'otherLimits',
   'unfinished',
   'noKey',
 ] as const;

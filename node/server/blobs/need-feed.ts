@@ -170,7 +170,10 @@ export class NeedFeed {
     this.#state = 'counting';
     const { jobs, names, schedules } = this.#member.replica.state;
     this.#uncounted = names.entries();
-    for (const job of jobs.values()) this.#addJob(job);
+    for (const job of jobs.values()) {
+      this.#addJob(job);
+      this.#images.followKeyOf(job);
+    }
     for (const [key, schedule] of schedules) this.#onSchedule(key, schedule);
     for (const layer of this.#ofLayers) layer.count();
     for (const pinned of this.#pinned) this.#add(pinned);
@@ -195,6 +198,7 @@ export class NeedFeed {
   }
 
   #onJob(job: Job, before: Job['state'] | null): void {
+    this.#images.followKeyOf(job);
     const wasFinal = before === null || isFinalState(before);
     if (!isFinal(job)) {
       if (wasFinal) this.#addJob(job);

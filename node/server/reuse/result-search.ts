@@ -1,3 +1,4 @@
+import { canonicalJson } from '../../../src/base/canonical-json.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
@@ -98,6 +99,9 @@ export class ResultSearch {
     if (earlier.state !== 'succeeded' || attempt === undefined) return 'unsuccessful';
     if (this.#dependencies.now() - earlier.finalAt > maxAgeMsOf(job.spec)) return 'tooOld';
     const children = childrenOf(job, earlier);
+    // Other limits might refuse the children.
+    if (children.length > 0 && canonicalJson(job.limits ?? null) !== canonicalJson(earlier.limits ?? null))
+      return 'otherLimits';
     for (const one of [job, ...children]) await this.#untilSystemsAreKnown(one, attempt.system);
     const isSame = [job, ...children].every((one) => this.#couldRunOn(one, attempt.system));
     if (!isSame || !children.every(({ plan }) => this.#hasMachineFor(plan))) return 'otherSystem';

@@ -24,8 +24,7 @@ import type {
   Usage,
 } from '../../jobs/job.ts';
 import { assignJob, endJob, handBackJob, startJob } from '../../jobs/lifecycle.ts';
-import { ranOutOfMemory } from '../../jobs/more-memory.ts';
-import { systemAt } from '../../jobs/reusable-job.ts';
+import { hasDoubtfulSuccess, systemAt } from '../../jobs/reusable-job.ts';
 import { POOL_LABEL } from '../../matching/worker.ts';
 import { isAttemptEnd, isOutputs, isPlacement } from '../admission/field-checks.ts';
 import { withNextMemory } from '../jobs/out-of-memory.ts';
@@ -145,8 +144,7 @@ export const ended = defineLogCommand({
     const next = endJob(job, report, changes.now, rules);
     const result = putStep(changes, job, isJob(next) && next !== job ? taintedIfOutdated(changes.state, next) : next);
     if (result.ok && next !== job) accountForChild(changes, job);
-    if (result.ok && job.belowReusableJob && end.outcome === 'succeeded' && ranOutOfMemory(end))
-      taintAncestors(changes, job);
+    if (result.ok && job.belowReusableJob && hasDoubtfulSuccess(end)) taintAncestors(changes, job);
     if (result.ok) pauseIfMachineFailed(changes, job, report);
     return result;
   },

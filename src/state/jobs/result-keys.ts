@@ -1,7 +1,7 @@
 import { secretKey } from '../../access/secret.ts';
 import { hash32 } from '../../base/hash.ts';
 import type { Job } from '../../jobs/job.ts';
-import { resultKeyOf, systemAt } from '../../jobs/reusable-job.ts';
+import { resultKeyOf, systemAt, tainted } from '../../jobs/reusable-job.ts';
 import type { ResultKey } from '../../jobs/reuse.ts';
 import { memoryRuleOf } from '../tables/queries.ts';
 import { secretsOf } from '../tables/secrets.ts';
@@ -26,13 +26,6 @@ export function isKeyCurrent(state: ClusterState, job: Job, { readAt, secretsVer
     ({ job: id }) => state.jobs.has(id) || (state.revived.get(id)?.index ?? 0) > readAt,
   );
   return wasRetried !== true && secretsVersionOf(state, job) === secretsVersion;
-}
-
-/** Returns the job with a mark that keeps other jobs from reusing its result. A job without a key needs none. */
-export function tainted<Marked extends Job>(job: Marked): Marked {
-  const { reuse } = job;
-  if (reuse?.kind !== 'miss' || reuse.key === undefined || reuse.isTainted) return job;
-  return { ...job, reuse: { ...reuse, isTainted: true } };
 }
 
 /** Taints a job whose attempt ends, if that attempt may have seen something that its key does not cover. */

@@ -1,12 +1,11 @@
 import { canonicalJson } from '../../base/canonical-json.ts';
 import { imagesOf, withImageNames } from '../../jobs/isolation.ts';
 import type { Job, LiveJob } from '../../jobs/job.ts';
-import { platformIn, resultKeyOf, systemAt } from '../../jobs/reusable-job.ts';
+import { platformIn, resultKeyOf, systemAt, tainted } from '../../jobs/reusable-job.ts';
 import type { ChildNeeds } from '../../jobs/reuse.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { type ClusterState, isLive } from '../tables/state.ts';
-import { tainted } from './result-keys.ts';
 
 /**
  * The result of a job can depend on those of its children. It stays reusable only while its key also covers what they

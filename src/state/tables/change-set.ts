@@ -31,6 +31,7 @@ import {
   waitForLookUp,
   waitForTurn,
 } from '../../jobs/lifecycle.ts';
+import { tainted, taintsParent } from '../../jobs/reusable-job.ts';
 import type { JobPlan } from '../../jobs/plan.ts';
 import { takesJobs } from '../../matching/feasibility.ts';
 import { isInProject } from '../../projects/project-settings.ts';
@@ -122,6 +123,7 @@ export class ChangeSet extends TableChanges {
 
     // The rest are the consequences for other records. Their order decides that of the events, so it must stay.
     this.#countInGroup(before, after);
+    if (isFinal(after) && after.belowReusableJob) this.#taintParent(after);
     if (isFinal(after)) this.#notifyDependents(after);
     // If `admit` made the job final, its group was cancelled, so its children are cancelled too.
     if (isFinal(after) && !isFinal(job)) this.#cancelChildren(after);
@@ -135,6 +137,13 @@ export class ChangeSet extends TableChanges {
       if (hasFailedAttempt(before, after)) replaceResults(this, after, this.now.index);
       this.#passRoomToSuccessor(before);
     }
+  }
+
+  #taintParent(child: FinalJob): void {
+    const parent = child.plan.parent === null ? undefined : this.state.jobs.get(child.plan.parent);
+    if (parent === undefined || !taintsParent(child, parent.id)) return;
+    const marked = tainted(parent);
+    if (marked !== parent) this.putJob(parent, { ...marked, index: this.now.index });
   }
 
   /** Updates the jobs in memory, their indexes and what they use. Returns the job as `admit` has left it. */

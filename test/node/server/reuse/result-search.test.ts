@@ -6,13 +6,14 @@ import { I1, R1, R2, register, submit, TestReplica } from '../../../src/builders
 import { resultKey, sourceAttempt } from '../../../src/reuse-builders.ts';
 
 it.each([
-  ['ready', 'small', { kind: 'hit' }],
-  ['ready', 'big', { kind: 'miss', miss: { cause: 'otherSystem' } }],
-  ['ready', 'missing', { kind: 'miss', miss: { cause: 'otherSystem' } }],
-  ['draining', 'small', { kind: 'miss', miss: { cause: 'otherSystem' } }],
+  ['ready', 'small', undefined, { kind: 'hit' }],
+  ['ready', 'small', { priority: 5 }, { kind: 'miss', miss: { cause: 'otherLimits' } }],
+  ['ready', 'big', undefined, { kind: 'miss', miss: { cause: 'otherSystem' } }],
+  ['ready', 'missing', undefined, { kind: 'miss', miss: { cause: 'otherSystem' } }],
+  ['draining', 'small', undefined, { kind: 'miss', miss: { cause: 'otherSystem' } }],
 ] as const)(
-  'the only machine with the platform of a result is %s and small, and children need a %s one',
-  async (state, role, outcome) => {
+  'the only machine with the platform of a result is %s and small, and children need a %s one and had the limits %j',
+  async (state, role, limits, outcome) => {
     const replica = TestReplica.founded();
     replica.system({ kind: 'raiseLevel', level: LATEST_LEVEL });
     replica.system(register(R1, I1, undefined, { os: 'linux', arch: 'amd64', role: 'small' }));
@@ -23,7 +24,14 @@ it.each([
     const key = resultKey();
     const attempt = { ...sourceAttempt(), system: 'linux/amd64', silent: true };
     const reuse = { kind: 'miss', miss: { cause: 'new' }, key, children: [{ constraints: [`role == ${role}`] }] };
-    const earlier = { ...replica.job(1), state: 'succeeded', finalAt: 0, reuse, past: [attempt] } as unknown as Job;
+    const earlier = {
+      ...replica.job(1),
+      state: 'succeeded',
+      finalAt: 0,
+      reuse,
+      limits,
+      past: [attempt],
+    } as unknown as Job;
     const search = new ResultSearch({
       replica,
       runs: { withKey: async () => ({ job: earlier, key }) },

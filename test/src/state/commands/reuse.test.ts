@@ -112,6 +112,14 @@ describe('a job that asks for reuse', () => {
     expect(replica.system({ ...hit, index }, { ...miss, index })).toMatchObject([{ ok: false }, { ok: true }]);
   });
 
+  it('leaves no result if its machine could not enforce its limits', () => {
+    const { replica, miss } = waiting();
+    const reason = 'its machine could not enforce its limits: memory';
+    replica.system(miss, assign(1, 1), ended(1, 1, ending({ outcome: 'succeeded', exitCode: 0, reason })));
+    expect(replica.job(1).state).toBe('succeeded');
+    expect(whyNotReusable(replica.job(1))).toBe('tainted');
+  });
+
   it('leaves no result if a user has retried it after an attempt', () => {
     const { replica, miss } = waiting();
     replica.system(miss, assign(1, 1));

@@ -57,6 +57,19 @@ it('a child gets the digest that the key of its parent has for a tag', () => {
   expect(family({ image: TAG }, { image: TAG }).replica.job(2).spec.image).toBe(PINNED);
 });
 
+it.each([
+  ['the job', null],
+  ['a user', 'tainted'],
+])('a job whose queued child is cancelled by %s is %s', (who, expected) => {
+  const { replica } = family({}, {});
+  const asParent = jobPrincipal({ id: jobId(1), attempt: 1 });
+  const commands = [submit(3, { spec: { parent: jobId(1) } })];
+  expect(replica.propose(asParent, commands)).toMatchObject([{ ok: true }]);
+  const cancel = { kind: 'cancel', job: jobId(3), mode: 'any' } as const;
+  expect(who === 'the job' ? replica.propose(asParent, [cancel]) : replica.local(cancel)).toMatchObject([{ ok: true }]);
+  expect(whyNotReusable(replica.job(1))).toBe(expected);
+});
+
 it('a grandchild taints a job', () => {
   const { replica, submitChild } = family({}, {});
   submitChild(2, {});
