@@ -226,8 +226,10 @@ export const LIMITS = {
   repositoryVariablesLength: 16 * 1024,
   /** Patterns for the protected tags of a repository. */
   protectedTags: 16,
-  /** Tags that can appear at once in a connected repository, and still start pipelines. */
+  /** Tags that can appear or move at once in a connected repository, and still start pipelines. */
   forgeNewTags: 20,
+  /** How long a job of a connected repository waits for a runner with its tags, if there is none. */
+  pipelineTagWaitMs: 60 * 60 * 1000,
   /** The body of a webhook's request. The next check of the repository finds the change of a larger one. */
   forgeDeliveryBytes: 2 * 1024 * 1024,
   /** Signed requests of one repository's webhook that a member accepts in a minute. */

@@ -19,7 +19,7 @@ export function connectRepository(id: string, project = 'default'): Extract<Comm
 export const REPOSITORY_COMMANDS = {
   connectRepository: connectRepository('app'),
   disconnectRepository: { kind: 'disconnectRepository', id: 'app', force: true },
-  noteRepositoryRefs: { kind: 'noteRepositoryRefs', id: 'app', heads: [], isComplete: true },
+  noteRepositoryRefs: { kind: 'noteRepositoryRefs', id: 'app', heads: [], known: 'keep', isComplete: true },
   noteRepositoryProblem: { kind: 'noteRepositoryProblem', id: 'app', activity: 'reading', problem: null },
   receiveRepositoryEvent: {
     kind: 'receiveRepositoryEvent',

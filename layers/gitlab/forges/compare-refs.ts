@@ -53,19 +53,26 @@ export async function compareRefs(context: ForgeContext, repository: Repository,
 }
 
 /**
- * Returns why the new ones among these tags must start no pipeline, or null if they may. Their pipelines would release
+ * Returns why the new and moved ones among these tags must start no pipeline, or null if they may. Their pipelines would release
  * old versions if they are so many that they come from an import, or if the cluster was restored.
  */
-export function whyTagsAreSkipped(state: ClusterState, repository: Repository, refs: Iterable<string>): string | null {
-  const { length } = [...refs].filter((ref) => isNewTag(state, repository, ref));
+export function whyTagsAreSkipped(state: ClusterState, repository: Repository, refs: Refs): string | null {
+  const { length } = [...refs].filter(([ref, { commit }]) => isChangedTag(state, repository, ref, commit));
   if (repository.isRestored && length > 0)
     return `${formatCount(length, 'tag')} from after the restored backup may have run already`;
   if (length <= LIMITS.forgeNewTags) return null;
-  return `${length} tags have appeared at once, which is more than ${LIMITS.forgeNewTags} (forgeNewTags)`;
+  return `${length} tags have appeared or moved at once, which is more than ${LIMITS.forgeNewTags} (forgeNewTags)`;
 }
 
-export function isNewTag(state: ClusterState, { id: repository }: Repository, ref: string): boolean {
-  return parseRef(ref).kind === 'tag' && !state.of(GitlabTables).repositoryHeads.has(headKey({ repository, ref }));
+/** @param commit null if it is not known, and then any tag counts as changed */
+export function isChangedTag(
+  state: ClusterState,
+  { id: repository }: Repository,
+  ref: string,
+  commit: string | null,
+): boolean {
+  const head = state.of(GitlabTables).repositoryHeads.get(headKey({ repository, ref }));
+  return parseRef(ref).kind === 'tag' && head?.commit !== commit;
 }
 
 /** Records the tags that must start no pipeline. That also ends the state after a restore. */
@@ -73,9 +80,11 @@ async function skipImportedTags(context: ForgeContext, repository: Repository, c
   const { id, isRestored } = repository;
   const { state } = context.replica;
   const hasRoom = refuseMoreRefs(state, repository, 1) === null;
-  const tags = new Map([...current].filter(([ref]) => hasRoom && isNewTag(state, repository, ref)));
-  const ignored = whyTagsAreSkipped(state, repository, tags.keys());
-  if (ignored !== null || isRestored) await recordRefs(context, id, tags);
+  const tags = new Map(
+    [...current].filter(([ref, { commit }]) => hasRoom && isChangedTag(state, repository, ref, commit)),
+  );
+  const ignored = whyTagsAreSkipped(state, repository, tags);
+  if (ignored !== null || isRestored) await recordRefs(context, id, tags, 'replace');
   if (ignored !== null) await propose(context, [{ ...POLLED, id, event: newId(), ref: null, ignored }]);
 }
 
@@ -105,13 +114,19 @@ async function readPullRequests(forge: ForgeClient, signal: AbortSignal): Return
 
 /**
  * Records refs as known, without starting their pipelines.
+ * @param known what becomes of those that already have a head
  * @throws OutsideFailure
  */
-export async function recordRefs(context: ForgeContext, id: string, refs: Refs): Promise<void> {
+export async function recordRefs(
+  context: ForgeContext,
+  id: string,
+  refs: Refs,
+  known: 'keep' | 'replace' = 'keep',
+): Promise<void> {
   const all = Array.from(refs, ([ref, position]) => ({ ref, ...position }));
   do {
     const heads = all.splice(0, LIMITS.listMax);
-    await propose(context, [{ kind: 'noteRepositoryRefs', id, heads, isComplete: all.length === 0 }]);
+    await propose(context, [{ kind: 'noteRepositoryRefs', id, heads, known, isComplete: all.length === 0 }]);
   } while (all.length > 0);
 }
 

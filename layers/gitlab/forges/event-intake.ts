@@ -23,12 +23,11 @@ import {
   type RepositoryEvent,
 } from '../rules/forges/repository-event.ts';
 import type { VariableValues } from '../rules/job/variables.ts';
-import { hasFailedJob, type Pipeline } from '../rules/pipelines/pipeline.ts';
 import type { EventStep } from '../state/event-commands.ts';
 import { findUntestedRefs, isSourceOfRequest, lacksEvent } from '../state/repository-events.ts';
 import { GitlabTables } from '../state/tables.ts';
 import { compareProtection } from './compare-protection.ts';
-import { compareRefs, isNewTag, readRefs, whyTagsAreSkipped } from './compare-refs.ts';
+import { compareRefs, isChangedTag, readRefs, whyTagsAreSkipped } from './compare-refs.ts';
 import { FORGE_TIMES, type ForgeContext } from './forge-context.ts';
 import { lookAtRef, type SeenRef } from './look-at-ref.ts';
 import { OutsideFailure } from './outside-requests.ts';
@@ -108,12 +107,13 @@ export class EventIntake {
   }
 
   async #examine(repository: Repository, event: EventWithRef, signal: AbortSignal): Promise<void> {
-    const { repositoryHeads, repositoryEvents, pipelines } = this.#tables;
+    const { repositoryHeads, repositoryEvents } = this.#tables;
     const forge = this.#context.forges.clientOf(repository);
     const { replica } = this.#context;
-    if (event.cause === 'delivery' && isNewTag(replica.state, repository, event.ref)) {
+    if (event.cause === 'delivery' && isChangedTag(replica.state, repository, event.ref, event.commit)) {
       const { commits } = await forge.listRefs(['refs/tags/'], signal);
-      const reason = whyTagsAreSkipped(replica.state, repository, commits.keys());
+      const tags = new Map(Array.from(commits, ([ref, commit]) => [ref, { commit }]));
+      const reason = whyTagsAreSkipped(replica.state, repository, tags);
       if (reason !== null) {
         // The comparison records these tags, so that a later tag starts its pipeline again.
         this.#pollAt = -Infinity;
@@ -127,11 +127,7 @@ export class EventIntake {
     const judgement = judgeEvent(event, {
       current: seen?.position ?? null,
       head: head && { ...head, event: previous?.id ?? null },
-      previous,
-      previousStatus: previous?.stage.kind === 'started' ? pipelines.get(previous.stage.pipeline)?.status : undefined,
-      beforePrevious: previous && this.#pipelineBefore(previous),
       isSourceOfRequest: isSourceOfRequest(replica.state, event),
-      isInDoubt: seen !== null && this.#isInDoubt(event.ref, seen.position.commit),
       isRepeated: ofCommit.some(({ id, ref }) => id !== event.id && ref === event.ref),
     });
     if (judgement.kind === 'end') {
@@ -142,30 +138,10 @@ export class EventIntake {
     assert(seen !== null, 'an accepted ref exists');
     await this.#includeSourceBranch(seen);
     const variables = { ...(await this.#openRequestsOf(repository, event, seen, signal)), ...seen.variables };
-    const step = this.#stepFor(repository, event, { ...seen, variables }, judgement.before, head);
+    const step = this.#stepFor(repository, event, { ...seen, variables }, head);
     await this.#advance(event, head?.event ?? null, step);
     const untested = findUntestedRefs(replica.state, this.#id);
     if (untested.some(({ commit }) => commit === seen.position.commit)) this.#pollAt = -Infinity;
-  }
-
-  /** Whether a job has failed for a commit, or the ref has had a pipeline there that has not passed. */
-  #isInDoubt(ref: string, commit: string): boolean {
-    const { repositoryEvents, pipelines } = this.#tables;
-    const events = repositoryEvents.by.commit.of(commitKey({ repository: this.#id, commit })).from();
-    return events.some((event) => {
-      const pipeline = event.stage.kind === 'started' ? pipelines.get(event.stage.pipeline) : undefined;
-      return pipeline !== undefined && (hasFailedJob(pipeline) || (event.ref === ref && pipeline.status !== 'success'));
-    });
-  }
-
-  /** Returns the last pipeline that the forge has started for the same ref before this event. */
-  #pipelineBefore({ ref, createdAt }: RepositoryEvent): Pipeline | undefined {
-    const { repositoryEvents, pipelines } = this.#tables;
-    for (const other of repositoryEvents.by.repository.of(this.#id).before()) {
-      const isEarlier = other.ref === ref && other.createdAt < createdAt && isOfForge(other);
-      if (isEarlier && other.stage.kind === 'started') return pipelines.get(other.stage.pipeline);
-    }
-    return undefined;
   }
 
   /**
@@ -195,25 +171,16 @@ export class EventIntake {
   }
 
   /** @param head where the cluster has last seen the ref, which is the present commit after a retry */
-  #stepFor(
-    repository: Repository,
-    event: EventWithRef,
-    seen: SeenRef,
-    before: string | null,
-    head: RepositoryHead | undefined,
-  ): EventStep {
+  #stepFor(repository: Repository, event: EventWithRef, seen: SeenRef, head: RepositoryHead | undefined): EventStep {
     const { position, trust } = seen;
     const { replica } = this.#context;
-    // Only a pull request asks for such a commit, whose pipeline could deploy an old version.
-    const isOld = isOfForge(event) && head?.commit === position.commit && lacksEvent(replica.state, head);
-    const needsApproval = trust === 'fork' || (trust === 'protected' && isOld);
-    if (needsApproval && !event.isApproved) return { kind: 'awaitApproval', position, before };
+    const needsApproval = trust === 'fork' || (trust === 'protected' && this.#isOld(event, position.commit, head));
+    if (needsApproval && !event.isApproved) return { kind: 'awaitApproval', position };
     const { project, url, clusterUrl, settings } = repository;
     const others = trust === 'fork' ? [repository] : this.#tables.repositories.by.project.of(project).from();
     const isOfPush = isOfForge(event) && parseRef(event.ref).kind !== 'pullRequest';
     const none = '0'.repeat(position.commit.length);
-    const previous =
-      baseOfPush(event, head, this.#tables.repositoryEvents.get(head?.event ?? ''), position) ?? before ?? none;
+    const before = baseOfPush(event, head, this.#tables.repositoryEvents.get(head?.event ?? ''), position);
     const preparation: Preparation = {
       project,
       url,
@@ -226,9 +193,9 @@ export class EventIntake {
       trust,
       predefined: {
         CI_PIPELINE_SOURCE: isOfForge(event) ? 'push' : event.cause,
+        ...(repository.ownId !== undefined && { CI_PROJECT_ID: repository.ownId }),
         CI_COMMIT_REF_PROTECTED: String(trust === 'protected'),
-        CI_COMMIT_BEFORE_SHA: isOfPush ? previous : none,
-        ...(isOfPush && { CI_COMMIT_PASSED_SHA: before ?? none }),
+        CI_COMMIT_BEFORE_SHA: isOfPush ? (before ?? none) : none,
         ...seen.variables,
       },
       variables: event.variables ?? {},
@@ -237,11 +204,20 @@ export class EventIntake {
     return {
       kind: 'prepare',
       position,
-      before,
       trust,
       job: idInLogOrder(replica.state.cluster?.clock ?? 0, replica.applier.applied) as JobId,
       spec: preparationSpec(repository, preparation),
     };
+  }
+
+  /**
+   * Whether nobody is known to have pushed a commit now, so that its pipeline could deploy an old version. Either only a
+   * pull request asks for it, or the ref has returned to it without a delivery, as after a restore of the forge.
+   */
+  #isOld(event: EventWithRef, commit: string, head: RepositoryHead | undefined): boolean {
+    if (head?.commit === commit) return isOfForge(event) && lacksEvent(this.#context.replica.state, head);
+    const earlier = this.#tables.repositoryEvents.by.commit.of(commitKey({ repository: this.#id, commit })).from();
+    return event.cause === 'poll' && earlier.some(({ ref, stage }) => ref === event.ref && stage.kind === 'started');
   }
 
   /**

@@ -57,6 +57,8 @@ async function lookAtPullRequest(forge: ForgeClient, number: number, signal: Abo
     variables: {
       ...(defaultBranch !== null && { CI_DEFAULT_BRANCH: defaultBranch }),
       ...pullRequestVariables(request),
+      CI_MERGE_REQUEST_PROJECT_ID: String(request.base.repo?.id ?? ''),
+      CI_MERGE_REQUEST_SOURCE_PROJECT_ID: String(request.head.repo?.id ?? ''),
       CI_MERGE_REQUEST_SOURCE_BRANCH_PROTECTED: isOfFork ? 'false' : await isProtected(request.head.ref),
       CI_MERGE_REQUEST_TARGET_BRANCH_PROTECTED: await isProtected(request.base.ref),
     },

@@ -132,7 +132,7 @@ async function upload(
     clusterUrl,
     variables: { ...source.request.variables, project: [...concealed.variables, ...source.variables.secrets] },
     secrets: [...concealed.secrets.keys()],
-    ...(await changesForChildren(plan, source.request)),
+    changes: plan.jobs.some(({ kind }) => kind === 'trigger') ? await source.request.changes(null) : null,
     recorded,
     sources,
     checkouts: { submodules, variants },
@@ -271,12 +271,4 @@ async function* variablesOfJobs(
       if (!(error instanceof Rejection || error instanceof InvalidConfig)) throw error;
     }
   }
-}
-
-async function changesForChildren(
-  { jobs }: PipelinePlan,
-  { changes, ownChanges }: PlanRequest,
-): Promise<Pick<RunRecord, 'changes' | 'ownChanges'>> {
-  if (!jobs.some(({ kind }) => kind === 'trigger')) return { changes: null };
-  return { changes: await changes(null), ...(ownChanges && { ownChanges: await ownChanges() }) };
 }

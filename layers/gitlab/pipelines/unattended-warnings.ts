@@ -4,7 +4,7 @@ import type { PlannedJob } from './plan/plan.ts';
 import { type ChildConfigSources, isGenerated, planChild } from './run/child-pipeline.ts';
 import { uploadedRepository } from './run/job-starter.ts';
 import { fullName, type PipelineJobState, locateJobs } from './run/pipeline-state.ts';
-import { type PipelineRecord, recordedOwnChanges } from './run/record.ts';
+import type { PipelineRecord } from './run/record.ts';
 import { NotRecorded, recordedSourcesOf } from './run/recorded-sources.ts';
 import { hasEnded } from './run/status.ts';
 import type { StoredRun } from './run/stored-run.ts';
@@ -21,7 +21,6 @@ export async function unattendedWarnings(run: StoredRun): Promise<readonly strin
     repository: await uploadedRepository(run),
     others,
     changes: async (ref) => (ref === null ? run.record.changes : changesSince(ref)),
-    ownChanges: recordedOwnChanges(run.record),
     known: [],
     readArtifact: async () => null,
   };

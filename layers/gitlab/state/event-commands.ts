@@ -214,7 +214,7 @@ function refuseStage({ stage }: RepositoryEvent, problem: string): Refusal {
   return refuse('wrongState', `the event ${problem}${'reason' in stage ? `: ${stage.reason}` : ''}`);
 }
 
-const ACCEPTED_FIELDS = { position: shape(POSITION_FIELDS), before: orNull(matching(COMMIT_ID)) };
+const ACCEPTED_FIELDS = { position: shape(POSITION_FIELDS) };
 
 const isStep = variants({
   /** The event starts no pipeline. With `isRefGone`, the head of its ref is removed. */
@@ -283,20 +283,15 @@ function endApprovalOfBranch(changes: ChangeSet, { repository, branches }: Repos
 function acceptEvent(
   changes: ChangeSet,
   repository: Repository,
-  { before: _, ...received }: EventWithRef,
+  received: EventWithRef,
   step: Exclude<EventStep, { readonly kind: 'end' }>,
   waiting: RepositoryEvent | undefined,
 ): CommandResult {
-  const { position, before } = step;
+  const { position } = step;
   const { repositoryHeads } = changes.state.of(GitlabTables);
   const { commit } = position;
-  const movedFrom = baseOfPush(received, repositoryHeads.get(headKey(received)), waiting, position);
-  const event = {
-    ...received,
-    commit,
-    ...(before !== null && { before }),
-    ...(movedFrom !== undefined && { movedFrom }),
-  };
+  const before = baseOfPush(received, repositoryHeads.get(headKey(received)), waiting, position);
+  const event = { ...received, commit, ...(before !== undefined && { before }) };
   if (isOfForge(event)) {
     const head = { ...position, repository: repository.id, project: event.project, ref: event.ref, event: event.id };
     const full = refuseMoreRefs(changes.state, repository, repositoryHeads.has(headKey(head)) ? 0 : 1);

@@ -227,24 +227,24 @@ export const noteRepositoryRefs = defineLogCommand({
   kind: 'noteRepositoryRefs',
   fields: {
     id: isKeyPart,
-    /** The refs. One that already has a head keeps it. */
     heads: listOf(LIMITS.listMax, shape({ ref: matching(FULL_REF), ...POSITION_FIELDS })),
+    /** What becomes of a ref that already has a head. */
+    known: oneOf('keep', 'replace'),
     /** Whether all refs of the repository are recorded after this command. */
     isComplete: isBoolean,
   },
   feature: 'repositories',
   scope: null,
   system: 'may',
-  apply(changes, { id, heads, isComplete }) {
+  apply(changes, { id, heads, known, isComplete }) {
     const repository = findRepository(changes.state, id);
     if (isRefusal(repository)) return repository;
     const { repositories, repositoryHeads } = changes.state.of(GitlabTables);
-    const added = heads
-      .map((head) => ({ ...head, repository: id, project: repository.project, event: null }))
-      .filter((head) => !repositoryHeads.has(headKey(head)));
+    const all = heads.map((head) => ({ ...head, repository: id, project: repository.project, event: null }));
+    const added = all.filter((head) => !repositoryHeads.has(headKey(head)));
     const refusal = refuseMoreRefs(changes.state, repository, added.length);
     if (refusal !== null) return refusal;
-    for (const head of added) changes.put(repositoryHeads, headKey(head), head);
+    for (const head of known === 'replace' ? all : added) changes.put(repositoryHeads, headKey(head), head);
     const { isRestored: _, ...compared } = repository;
     if (isComplete) changes.put(repositories, id, { ...compared, knowsRefs: true });
     return DONE;

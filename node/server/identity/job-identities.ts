@@ -14,7 +14,20 @@ import type { ClusterKeys } from '../secrets/cluster-keys.ts';
 import { publicJwk, SigningKeys } from './signing-keys.ts';
 
 const ALGORITHM = 'ES256';
-const CLAIMS = ['iss', 'aud', 'sub', 'iat', 'exp', 'project', 'queue', 'schedule', 'job_id', 'attempt', 'submitted_by'];
+const CLAIMS = [
+  'iss',
+  'aud',
+  'sub',
+  'iat',
+  'exp',
+  'project',
+  'queue',
+  'schedule',
+  'job_id',
+  'attempt',
+  'submitted_by',
+  'ref_protected',
+];
 
 /**
  * Signs tokens by which other systems recognise jobs. The key is in the replicated state, encrypted, so any member can
@@ -80,7 +93,8 @@ export class JobIdentities {
     if (job.trust === 'fork')
       throw new Rejection('forbidden', 'the jobs of a pull request from a fork have no identity');
     if (isDebugCopy(job.spec)) throw new Rejection('forbidden', 'a copy of a job for debugging has no identity');
-    const token = await this.#sign(claimsOf(job, { iss: issuerOf(replica.state), aud: audience, at, expiresAt }));
+    const claims = claimsOf(job, { iss: issuerOf(replica.state), aud: audience, at, expiresAt });
+    const token = await this.#sign({ ...claims, ...refClaimOf(replica.state, job) });
     const { project } = job.plan;
     await this.#access.record(principal, {
       action: 'createIdentityToken',
@@ -143,4 +157,12 @@ function claimsOf(
     attempt: current.attempt,
     submitted_by: submittedBy,
   };
+}
+
+/** Only the jobs of a connected repository have this claim, because any other job names its ref itself. */
+function refClaimOf({ groups }: ClusterState, { trust, plan }: LiveJob): JWTPayload {
+  if (trust === undefined) return {};
+  const hasLostProtection = plan.group !== null && groups.get(plan.group)?.trust === 'unprotected';
+  // The value is a text, as in GitLab.
+  return { ref_protected: String(trust === 'protected' && !hasLostProtection) };
 }

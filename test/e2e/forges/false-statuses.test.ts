@@ -123,21 +123,46 @@ describe(
       expect((await repo.events()).find((event) => event.commit === commit)?.reason).toContain('can mean refs/tags/');
     });
 
-    it('releases no imported tag, although each has a delivery', async () => {
+    it('releases no imported or rewritten tag, although each has a delivery', async () => {
       const repo = await connectNew(cluster(), gitea, 'imported', { check: CHECK });
       const tags = Array.from({ length: LIMITS.forgeNewTags + 1 }, (_, at) => `HEAD:refs/tags/v${at}`);
-      repo.copy.git('push', '--atomic', 'origin', ...tags);
-      const ended = await waitUntil(
-        'the deliveries',
-        async () => {
-          const ofTags = (await repo.events()).filter(
-            ({ ref, state }) => ref?.startsWith('refs/tags/') && state !== 'received',
-          );
-          return ofTags.length >= tags.length ? ofTags : null;
-        },
-        { timeoutMs: 120_000 },
-      );
-      expect(new Set(ended.map(({ state }) => state))).toEqual(new Set(['ignored']));
+      const query = { limit: 200 };
+      for (const round of [1, 2]) {
+        repo.copy.write({ round: String(round) });
+        repo.copy.commit();
+        repo.copy.git('push', '--atomic', '--force', 'origin', ...tags);
+        const events = await waitUntil(
+          'the comparison of all refs',
+          async () => {
+            const { items } = await repo.client.call('GET /v1/repositories/:id/events', {
+              params: { id: repo.id },
+              query,
+            });
+            const compared = items.filter(({ cause, reason }) => cause === 'poll' && reason?.includes('forgeNewTags'));
+            return compared.length === round && items.every(({ state }) => state !== 'received') ? items : null;
+          },
+          { timeoutMs: 120_000 },
+        );
+        const ofTags = events.filter(({ ref }) => ref?.startsWith('refs/tags/'));
+        expect(new Set(ofTags.map(({ state }) => state))).toEqual(new Set(['ignored']));
+      }
+    });
+
+    it('waits for approval if its protected branch returns to it without a delivery', async () => {
+      const repo = await connectNew(cluster(), gitea, 'rewound', { check: CHECK });
+      const older = repo.push('main', { version: '1' });
+      await repo.verdictOf(older);
+      await repo.verdictOf(repo.push('main', { version: '2' }));
+      const protection = { rule_name: 'main', enable_push: true, enable_force_push: true };
+      await gitea.ask(`POST /repos/${repo.name}/branch_protections`, protection);
+      const [hook] = await gitea.ask(`GET /repos/${repo.name}/hooks`);
+      await gitea.ask(`DELETE /repos/${repo.name}/hooks/${hook.id}`);
+      repo.copy.git('push', '--force', 'origin', `${older}:refs/heads/main`);
+      const findPolled = async () =>
+        (await repo.events()).find(({ cause, commit }) => cause === 'poll' && commit === older) ?? null;
+      expect(await waitUntil('the comparison', findPolled, { timeoutMs: 120_000 })).toMatchObject({
+        state: 'needsApproval',
+      });
     });
 
     it('fails for a release in a generated child', async () => {
@@ -240,7 +265,7 @@ describe(
       expect((await repo.connect(await gitea.createToken('rotated'))).stderr).toContain('has taken the name');
     });
 
-    it('runs the jobs that only the changes of earlier pushes would exclude, also in a child', async () => {
+    it('is compared with the commit that its branch had at the connection, also in a child', async () => {
       const job = { script: 'grep pass result', except: { changes: ['*.md'] } };
       const ruled = { script: 'grep pass result', rules: [{ changes: ['*.md'], when: 'never' }, { when: 'always' }] };
       const kid = { trigger: { include: 'child.yml', strategy: 'depend' } };
@@ -252,23 +277,51 @@ describe(
         expect(await repo.verdictOf(commit, `quorate / ${name} (push)`)).toBe('failure');
     });
 
-    it('gets further jobs for the changes of earlier pushes, but keeps its own as they are', async () => {
-      const changes = ['*.md'];
-      const skipping = {
-        script: 'test "$SKIP" || grep pass result',
-        rules: [{ changes, variables: { SKIP: '1' } }, { when: 'always' }],
-      };
-      const include = [{ local: 'full.yml' }, { local: 'docs.yml', rules: [{ changes }] }];
-      const repo = await connectNew(cluster(), gitea, 'suites', { include, skipping });
-      const passed = repo.push('main', {
-        'full.yml': JSON.stringify({ included: { script: 'grep pass result' } }),
-        'docs.yml': JSON.stringify({ included: { script: 'true' }, spelling: { script: 'false' } }),
+    it('is not deployed by a push that does not select its failed test', async () => {
+      const test = { script: 'grep pass result', except: { changes: ['*.md'] } };
+      const deploy = { stage: 'deploy', script: 'true', rules: [{ changes: ['result'] }] };
+      const repo = await connectNew(cluster(), gitea, 'guarded', { lint: { script: 'true' }, test, deploy });
+      expect(await repo.verdictOf(repo.push('main', { result: 'fail' }))).toBe('failure');
+      const commit = repo.push('main', { 'README.md': '' });
+      await repo.verdictOf(commit);
+      const { id } = (await repo.client.pipelines.list({ commit })).items[0]!;
+      expect((await repo.client.pipelines.jobs(id)).items.map(({ name }) => name)).toEqual(['lint']);
+    });
+
+    it('waits for a machine with the tags of its job', async () => {
+      const repo = await connectNew(cluster(), gitea, 'tagged', { deploy: { script: 'true', tags: ['production'] } });
+      const commit = repo.push('main', { other: '' });
+      const job = await waitUntil('the job', async () => {
+        const { id } = (await repo.client.pipelines.list({ commit })).items[0]!;
+        return (await repo.client.pipelines.jobs(id)).items[0]!.job;
       });
-      expect(await repo.verdictOf(passed)).toBe('success');
-      expect(await repo.verdictOf(repo.push('main', { 'README.md': '' }))).toBe('failure');
-      const commit = repo.push('main', { result: 'fail' });
-      for (const name of ['skipping', 'included', 'spelling'])
-        expect(await repo.verdictOf(commit, `quorate / ${name} (push)`)).toBe('failure');
+      const { state, spec } = await repo.client.jobs.get(job);
+      await repo.client.jobs.cancel(job);
+      expect(state).toBe('queued');
+      expect(spec.constraints).toContain('production == yes');
+    });
+
+    it('fails if a job cannot start, although its script may exit with 1', async () => {
+      const scan = { script: 'true', variables: { QUORATE_INPUTS: 'result', QUORATE_REUSE_FRESH: 'maybe' } };
+      const repo = await connectNew(cluster(), gitea, 'unstarted', {
+        scan: { ...scan, allow_failure: { exit_codes: 1 } },
+      });
+      expect(await repo.verdictOf(repo.push('main', { other: '' }))).toBe('failure');
+    });
+
+    it('has the identity of a protected ref only on such a ref', async () => {
+      const script = 'echo "$TOKEN" | cut -d . -f 2 | tr _- /+ | base64 -d || true';
+      const repo = await connectNew(cluster(), gitea, 'identified', {
+        show: { script, id_tokens: { TOKEN: { aud: 'vault' } } },
+      });
+      const admin = await cluster().client(...cluster().nodes);
+      await admin.call('PUT /v1/cluster/settings', { body: { issuerUrl: 'https://jobs.example' } });
+      await gitea.ask(`POST /repos/${repo.name}/branch_protections`, { rule_name: 'main', enable_push: true });
+      for (const branch of ['main', 'work']) {
+        const commit = repo.push(branch, { branch });
+        await repo.verdictOf(commit);
+        expect(await repo.logOf(commit)).toContain(`"ref_protected":"${branch === 'main'}"`);
+      }
     });
 
     it('knows its own pull request, and the name of its repository as the forge spells it', async () => {
@@ -350,18 +403,19 @@ describe(
       expect(await repo.verdictOf(repo.push('change', { result: 'fail' }))).toBe('failure');
     });
 
-    it('runs all jobs again if its branch returns to it while its first pipeline runs', async () => {
-      const slow = { script: 'grep pass result || { test "$CI_COMMIT_PASSED_SHA" = $NONE || sleep 600; false; }' };
-      const check = { ...slow, variables: { NONE: '0'.repeat(40) }, rules: [{ changes: ['source'] }] };
+    it('keeps a failed job if its branch returns to it with other changes', async () => {
+      const check = { script: 'grep pass result', rules: [{ changes: ['result'] }] };
       const repo = await connectNew(cluster(), gitea, 'returned', { check, lint: { script: 'true' } });
-      expect(await repo.verdictOf(repo.push('main', { source: '1' }))).toBe('success');
-      const commit = repo.push('main', { source: '2', result: 'fail' });
-      expect(await repo.verdictOf(commit, 'quorate / lint (push)')).toBe('success');
-      expect(await repo.verdictOf(repo.push('main', { result: 'pass' }))).toBe('success');
-      repo.copy.git('push', '--force', 'origin', `${commit}:refs/heads/main`);
+      const commit = repo.push('main', { result: 'fail' });
       expect(await repo.verdictOf(commit)).toBe('failure');
-      for (const { id } of (await repo.client.pipelines.list({ status: 'running' })).items)
-        await repo.client.groups.cancel(id);
+      await repo.verdictOf(repo.push('main', { other: '' }));
+      repo.copy.git('push', '--force', 'origin', `${commit}:refs/heads/main`);
+      const isFailedAgain = async () => {
+        const { statuses } = await gitea.ask(`GET /repos/${repo.name}/commits/${commit}/status`);
+        return JSON.stringify(statuses).includes('Failed earlier: check (push)') || null;
+      };
+      await waitUntil('the second result', isFailedAgain, { timeoutMs: 120_000 });
+      expect(await repo.verdictOf(commit)).toBe('failure');
     });
 
     it('has only one connection, however its forge is named', async () => {

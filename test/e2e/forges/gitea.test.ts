@@ -276,6 +276,8 @@ describe('a repository of Gitea', { ...needs('gitea', 'sandboxes'), timeout: 240
     await repo.client.secrets.set({ name: 'OTHER' }, 'another secret');
     const script = [
       'test -z "$KEY"',
+      'test "$CI_MERGE_REQUEST_PROJECT_ID" -eq "$CI_PROJECT_ID"',
+      'test "$CI_MERGE_REQUEST_SOURCE_PROJECT_ID" -ne "$CI_PROJECT_ID"',
       'test -z "$(tail -n +2 /proc/net/route)"',
       'if quorate run --cpu 0 --secret OTHER -- true; then exit 1; fi',
     ];
@@ -354,6 +356,9 @@ describe('a repository of Gitea', { ...needs('gitea', 'sandboxes'), timeout: 240
     const key = Buffer.from(JSON.parse(set.stdout).signingKey.slice('whsec_'.length), 'base64');
     const signed = `${headers['webhook-id']}.${headers['webhook-timestamp']}.${body}`;
     expect(headers['webhook-signature']).toBe(`v1,${createHmac('sha256', key).update(signed).digest('base64')}`);
+
+    const mistyped = { '.gitmodules': files['.gitmodules'].replace('../lib', '../mistyped') };
+    expect(await repo.verdictOf(repo.push('work', mistyped))).toBe('failure');
   });
 
   it('refuses a token that cannot post statuses, and catches up after one was replaced', async () => {

@@ -78,7 +78,7 @@ const SEPARATE = [
   'repositoryRefs', 'repositoryBacklog', 'repositoryEvents', 'repositoryVariablesLength', 'protectedTags', 'forgeNewTags',
   'forgeDeliveryBytes', 'forgeDeliveriesPerMinute', 'forgeAnswerBytes', 'forgeFetchBytes', 'forgeJobStatuses',
   'repositoryUnreported', 'forgeSecretLength', 'deployments', 'alerts', 'unsentNotifications',
-  'pipelineRoomWaitMs', 'repositoryRunWaitMs', 'pipelineSettingsWaitMs',
+  'pipelineRoomWaitMs', 'pipelineTagWaitMs', 'repositoryRunWaitMs', 'pipelineSettingsWaitMs',
   'pipelineRecordBytes', 'pipelineTtlMs', 'tests', 'testRuns', 'testWorkers', 'testDeviceTurnMs', 'testSilenceMs', 'testOutputLength', 'testResultBytes', 'testFinalCheckBytes', 'testReusedBytes',
   'testScannedBytes', 'testRunTtlMs', 'testRunSilenceMs', 'testRunTextLength', 'testRunReports', 'testRunChunkBytes',
   'testRemarksLength', 'testRunCaseEntries', 'testJunitBytes', 'testJunitCases',

@@ -85,7 +85,7 @@ function addRef(teams: Teams, project: string, n: number): CommandResult {
   const id = project.replaceAll('/', '-');
   connect(teams, project, id);
   const heads = [{ ref: `refs/heads/b${n}`, commit: commitId(n) }];
-  return only(teams.replica.system({ kind: 'noteRepositoryRefs', id, heads, isComplete: true }));
+  return only(teams.replica.system({ kind: 'noteRepositoryRefs', id, heads, known: 'keep', isComplete: true }));
 }
 
 const ASKS = {

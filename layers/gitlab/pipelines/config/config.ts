@@ -44,13 +44,14 @@ export interface PipelineConfigRequest {
   readonly others: OtherSources;
   /** The variables for the locations of includes and for `expand_vars`. Private variables are left out. */
   readonly variables: ReadonlyMap<string, string>;
+  /** The names of the private variables, which a location must not use. */
+  readonly privateKeys?: ReadonlySet<string>;
   /**
-   * Returns whether the `rules` of an include allow it. With `first`, it is merged before the others, so that it
-   * overrides nothing.
+   * Returns whether the `rules` of an include allow it.
    * @param repository the repository of the including file, in which `exists` searches
    * @throws Rejection for an invalid rule
    */
-  readonly allowsInclude: (rules: readonly JsonMap[], repository: RepositoryFiles) => Promise<boolean | 'first'>;
+  readonly allowsInclude: (rules: readonly JsonMap[], repository: RepositoryFiles) => Promise<boolean>;
 }
 
 /** The files of a project at one commit or in a working copy. Paths are relative to its root, with `/` in between. */

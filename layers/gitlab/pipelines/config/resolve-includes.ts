@@ -64,8 +64,6 @@ const INCLUDE_SCHEMA = {
 interface Inclusion {
   readonly file: ConfigFile;
   readonly inputs: GivenInputs;
-  /** Whether it is merged before the other includes of its file. */
-  readonly isFirst?: boolean;
 }
 
 interface IncludeEntry extends Include {
@@ -125,25 +123,19 @@ class FileLoader {
     const entries = itemsOf(childOf(owner, 'include')).filter((entry) => !isNull(entry));
     const used = entries.map(async (entry) => {
       const inclusions = await locateRejection(entry.at, () => this.#find(entry, origin));
-      return awaitAll(inclusions.map(async (one) => ({ rank: one.isFirst ? 0 : 1, result: await use(one) })));
+      return awaitAll(inclusions.map(use));
     });
-    const ranked = (await awaitAll(used)).flat();
-    return ranked.toSorted((a, b) => a.rank - b.rank).map(({ result }) => result);
+    return (await awaitAll(used)).flat();
   }
 
   async #find(entry: Tree, origin: Origin | null): Promise<readonly Inclusion[]> {
-    const { rules, inputs, ...include } = readInclude(entry, this.#request.variables);
-    const allowed = rules === null || (await this.#request.allowsInclude(rules, origin?.repository ?? NO_FILES));
-    if (allowed === false) return [];
+    const { rules, inputs, ...include } = readInclude(entry, this.#request);
+    if (rules !== null && !(await this.#request.allowsInclude(rules, origin?.repository ?? NO_FILES))) return [];
     // Count one file before `findIncluded` may fetch a project, so that the limit also caps the number of fetches.
     this.#countFiles(1, entry.at);
     const files = await findIncluded(include, origin, this.#request);
     this.#countFiles(files.length - 1, entry.at);
-    return files.map((file) => ({
-      file,
-      inputs: { values: inputs, at: entry.at, form: 'typed' },
-      isFirst: allowed === 'first',
-    }));
+    return files.map((file) => ({ file, inputs: { values: inputs, at: entry.at, form: 'typed' } }));
   }
 
   #countFiles(count: number, at: Position): void {
@@ -211,8 +203,12 @@ function rejectCycle(inclusion: Inclusion, parents: readonly Inclusion[]): void 
 }
 
 /** Validates an entry of `include` and expands the variables in its location. */
-function readInclude(written: Tree, variables: ReadonlyMap<string, string>): IncludeEntry {
-  const expand = (tree: Tree): string => expandVariables(formatTree(tree), tree.at, (key) => variables.get(key) ?? '');
+function readInclude(written: Tree, { variables, privateKeys }: PipelineConfigRequest): IncludeEntry {
+  const expand = (tree: Tree): string =>
+    expandVariables(formatTree(tree), tree.at, (key) => {
+      if (privateKeys?.has(key)) fail(tree.at, `${key} is private, so it cannot be in the location of an include`);
+      return variables.get(key) ?? '';
+    });
   const entry =
     stringOf(written) === undefined
       ? normalizeKeywords(written)

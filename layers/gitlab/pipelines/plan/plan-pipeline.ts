@@ -109,6 +109,7 @@ function loadWithIncludes(request: PlanRequest): Promise<Config> {
   return loadConfig({
     ...request,
     variables: new Map(visible.map(({ key, value, raw }) => [key, raw ? value : variables.expandKnown(value)])),
+    privateKeys: new Set([...variables].flatMap((variable) => (variable.private ? variable.key : []))),
     allowsInclude: (rules, repository) => allowsInclude(new Conditions({ ...request, repository }), rules, variables),
   });
 }

@@ -18,11 +18,6 @@ export interface PlanRequest {
    */
   readonly changes: (compareTo: string | null) => Promise<readonly string[] | null>;
   /**
-   * Returns what only the event itself has changed, if `changes` also has what earlier pushes have left untested. A job
-   * is created if either makes it so, because a condition can also exclude a job.
-   */
-  readonly ownChanges?: (() => Promise<readonly string[] | null>) | undefined;
-  /**
    * A callback for when a rule needs the value of a variable that is in a secret. Unless it throws, the rule is
    * reported as invalid.
    */

@@ -4,7 +4,7 @@ import type { Variables } from '../../rules/job/variables.ts';
 import type { Definition } from './definitions.ts';
 import { formatFileAndLine } from './findings.ts';
 import { type GlobalKeywords, isList, type Policy } from './keywords.ts';
-import { type InclusionDecision, includedWithoutRule, type RuleContext, decideWithEarlierChanges } from './rules.ts';
+import { type InclusionDecision, includedWithoutRule, type RuleContext } from './rules.ts';
 
 /** The properties of an event that `only:refs` and `except:refs` can select. */
 export interface TriggerEvent {
@@ -42,15 +42,7 @@ export function policyOf(keyword: readonly string[] | Policy = {}): Policy {
 }
 
 /** Decides whether a job without rules is created. It is if all keys of `only` match and no key of `except` does. */
-export function decideByPolicy(
-  context: PolicyContext,
-  definition: Definition,
-  variables: Variables,
-): Promise<InclusionDecision> {
-  return decideWithEarlierChanges(context, (one) => decideByKeys(one, definition, variables));
-}
-
-async function decideByKeys(
+export async function decideByPolicy(
   context: PolicyContext,
   { name, keywords }: Definition,
   variables: Variables,

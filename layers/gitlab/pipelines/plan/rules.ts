@@ -1,5 +1,5 @@
-import type { Variables } from '../../rules/job/variables.ts';
-import type { Config, KeyPath, PipelineConfigRequest, RepositoryFiles } from '../config/config.ts';
+import type { ValuePart, Variables } from '../../rules/job/variables.ts';
+import type { Config, KeyPath, RepositoryFiles } from '../config/config.ts';
 import { type Expression, parseExpression, UnknownValue } from '../variables/expression.ts';
 import { type Findings, formatFileAndLine } from './findings.ts';
 import { type FileCondition, fileConditionOf, type Rule } from './keywords.ts';
@@ -25,7 +25,7 @@ export interface Inclusion {
 
 type Clause = (typeof CLAUSES)[number];
 
-type Sources = Pick<PlanRequest, 'repository' | 'others' | 'changes' | 'ownChanges' | 'onUnknownValue'>;
+type Sources = Pick<PlanRequest, 'repository' | 'others' | 'changes' | 'onUnknownValue'>;
 
 const MAX_EXPLAINED_RULES = 5;
 
@@ -35,30 +35,7 @@ const CLAUSES = ['if', 'changes', 'exists'] as const;
  * Decides by the first rule that matches whether a job or pipeline is created.
  * @param path the path of the list of rules
  */
-export function decideByRules(
-  context: RuleContext,
-  rules: readonly Rule[],
-  path: KeyPath,
-  variables: Variables,
-): Promise<InclusionDecision> {
-  return decideWithEarlierChanges(context, (one) => decideByFirstMatch(one, rules, path, variables));
-}
-
-/**
- * Decides with the changes of the event itself, as GitLab does. The changes that earlier pushes have left untested can
- * only add a job.
- */
-export async function decideWithEarlierChanges<Context extends RuleContext>(
-  context: Context,
-  decide: (context: Context) => Promise<InclusionDecision>,
-): Promise<InclusionDecision> {
-  const { ofOwnChanges } = context.conditions;
-  const own = ofOwnChanges === null ? null : await decide({ ...context, conditions: ofOwnChanges });
-  if (own?.kind === 'included') return own;
-  return await decide(context);
-}
-
-async function decideByFirstMatch(
+export async function decideByRules(
   { config, conditions, findings }: RuleContext,
   rules: readonly Rule[],
   path: KeyPath,
@@ -95,18 +72,6 @@ export async function allowsInclude(
   conditions: Conditions,
   rules: readonly Rule[],
   variables: Variables,
-): ReturnType<PipelineConfigRequest['allowsInclude']> {
-  const { ofOwnChanges } = conditions;
-  if (await allowsByFirstMatch(ofOwnChanges ?? conditions, rules, variables)) return true;
-  // A file can also change other jobs, so it is added only for changes that are known.
-  if (ofOwnChanges === null || (await conditions.changesOf(null)) === null) return false;
-  return (await allowsByFirstMatch(conditions, rules, variables)) && 'first';
-}
-
-async function allowsByFirstMatch(
-  conditions: Conditions,
-  rules: readonly Rule[],
-  variables: Variables,
 ): Promise<boolean> {
   for (const rule of rules) {
     if ((await conditions.unmetClause(rule, variables)) === null) return rule.when !== 'never';
@@ -129,8 +94,6 @@ function quoteClause(rule: Rule, clause: Clause): string {
 
 /** Evaluates the conditions of rules for one event. Many jobs share their rules, so the results are cached. */
 export class Conditions {
-  /** The conditions for `PlanRequest.ownChanges`, or null if the event has none. */
-  readonly ofOwnChanges: Conditions | null;
   readonly #sources: Sources;
   readonly #expressions = new Map<string, Expression>();
   readonly #changes = new Map<string | null, Promise<readonly string[] | null>>();
@@ -138,11 +101,6 @@ export class Conditions {
 
   constructor(sources: Sources) {
     this.#sources = sources;
-    const { ownChanges, ...others } = sources;
-    this.ofOwnChanges =
-      ownChanges === undefined
-        ? null
-        : new Conditions({ ...others, changes: (ref) => (ref === null ? ownChanges() : sources.changes(ref)) });
   }
 
   /**
@@ -151,9 +109,33 @@ export class Conditions {
    */
   async unmetClause(rule: Rule, variables: Variables): Promise<Clause | null> {
     if (rule.if !== undefined && !this.holds(rule.if, variables)) return 'if';
-    if (rule.changes && !(await this.changed(expand(fileConditionOf(rule.changes), variables)))) return 'changes';
-    if (rule.exists && !(await this.#exists(expand(fileConditionOf(rule.exists), variables)))) return 'exists';
+    if (rule.changes && !(await this.#hasChanged(fileConditionOf(rule.changes), variables))) return 'changes';
+    if (rule.exists && !(await this.#exists(this.#expand(fileConditionOf(rule.exists), variables)))) return 'exists';
     return null;
+  }
+
+  async #hasChanged(condition: FileCondition, variables: Variables): Promise<boolean> {
+    // If every pattern matches, the values of its variables are not needed.
+    const matchesAll = condition.compare_to === undefined && (await this.#changesSince(null)) === null;
+    return matchesAll || (await this.changed(this.#expand(condition, variables)));
+  }
+
+  /** Only the paths get the values of private variables, because messages quote the other fields. */
+  #expand({ paths = [], ...texts }: FileCondition, variables: Variables): FileCondition {
+    const valueOf = (part: ValuePart): string => {
+      if (typeof part === 'string') return part;
+      if (!part.stored) return part.value;
+      this.#sources.onUnknownValue?.(part);
+      throw new UnknownValue(part);
+    };
+    return {
+      ...Object.fromEntries(Object.entries(texts).map(([key, text]) => [key, variables.expandKnown(text)])),
+      paths: paths.map((path) => variables.knownParts(path).map(valueOf).join('')),
+    };
+  }
+
+  #changesSince(compareTo: string | null): Promise<readonly string[] | null> {
+    return this.#changes.getOrInsertComputed(compareTo, this.#sources.changes);
   }
 
   holds(expression: string, variables: Variables): boolean {
@@ -165,14 +147,9 @@ export class Conditions {
     }
   }
 
-  /** See `PlanRequest.changes`. */
-  changesOf(compareTo: string | null): Promise<readonly string[] | null> {
-    return this.#changes.getOrInsertComputed(compareTo, this.#sources.changes);
-  }
-
   changed(condition: FileCondition): Promise<boolean> {
     return this.#results.getOrInsertComputed(`changes ${JSON.stringify(condition)}`, async () => {
-      const paths = await this.changesOf(condition.compare_to ?? null);
+      const paths = await this.#changesSince(condition.compare_to ?? null);
       return paths === null || matches(paths, condition);
     });
   }
@@ -192,11 +169,4 @@ export class Conditions {
 
 function matches(paths: readonly string[], { paths: globs = [], regexp }: FileCondition): boolean {
   return regexp === undefined ? matchesGlobs(paths, globs) : matchesRegexp(paths, regexp);
-}
-
-function expand({ paths = [], ...texts }: FileCondition, variables: Variables): FileCondition {
-  return {
-    ...Object.fromEntries(Object.entries(texts).map(([key, text]) => [key, variables.expandKnown(text)])),
-    paths: paths.map((path) => variables.expandKnown(path)),
-  };
 }

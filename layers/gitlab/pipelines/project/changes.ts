@@ -1,7 +1,5 @@
 // This module finds what a push or a merge request has changed, and the commits that it is compared with.
-import { gitPaths } from '../../../../node/client/git.ts';
 import type { VariableValues } from '../../rules/job/variables.ts';
-import type { PlanRequest } from '../plan/plan.ts';
 import { type Checkout, SHALLOW_ADVICE } from './checkout.ts';
 
 /** GitLab's value for a commit that does not exist, such as the one before a new branch. */
@@ -44,8 +42,6 @@ export async function changesOf(checkout: Checkout, request: ChangesRequest): Pr
   if (paths !== undefined || checkout.commit === null) return paths ?? null;
 
   const base = described[target === null ? 'CI_COMMIT_BEFORE_SHA' : 'CI_MERGE_REQUEST_DIFF_BASE_SHA'];
-  const passed = target === null ? described['CI_COMMIT_PASSED_SHA'] : undefined;
-  if (base && passed && passed !== base) return await changesSincePassed(checkout, { base, passed }, warn);
   if (base) return await differenceToBase(checkout, base, warn);
 
   if (target !== null) return checkout.changesSince(target);
@@ -59,14 +55,6 @@ export async function changesOf(checkout: Checkout, request: ChangesRequest): Pr
   return null;
 }
 
-/** Returns a function for what only this push has changed, if `changesOf` also has the changes of earlier ones. */
-export function ownChangesOf(checkout: Checkout, request: ChangesRequest): PlanRequest['ownChanges'] {
-  const { CI_COMMIT_PASSED_SHA: passed, ...described } = request.described;
-  if (!passed || passed === described['CI_COMMIT_BEFORE_SHA']) return undefined;
-  let changes: ReturnType<typeof changesOf> | undefined;
-  return () => (changes ??= changesOf(checkout, { ...request, described }));
-}
-
 async function differenceToBase(
   checkout: Checkout,
   base: string,
@@ -77,22 +65,6 @@ async function differenceToBase(
   const changes = await checkout.differenceTo(base);
   if (changes === null) warn(await missingBase(checkout, `the commit ${base}`));
   return changes;
-}
-
-/**
- * Returns the paths that any push has changed since the last one whose pipeline has passed. Those that were changed back
- * count too, because a pipeline that has failed may still have deployed them.
- */
-async function changesSincePassed(
-  checkout: Checkout,
-  { base, passed }: { readonly base: string; readonly passed: string },
-  warn: ChangesRequest['warn'],
-): Promise<readonly string[] | null> {
-  const sincePassed = await differenceToBase(checkout, passed, warn);
-  const sinceBase = sincePassed && (await differenceToBase(checkout, base, warn));
-  if (sincePassed === null || sinceBase === null) return null;
-  const log = ['log', '-z', '--format=', '--name-only', '--no-renames', `${checkout.commit}`, `^${passed}`, '--'];
-  return [...new Set([...sincePassed, ...sinceBase, ...(await gitPaths(checkout.folder, log))])];
 }
 
 async function missingBase(checkout: Checkout, commit: string): Promise<string> {

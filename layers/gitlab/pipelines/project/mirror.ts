@@ -104,6 +104,15 @@ async function initialize(folder: string, url: string, commit: string): Promise<
   await git(folder, ['config', 'remote.origin.url', `${url}.git`]);
 }
 
+/** Returns the URL of a bare repository's remote, or null if the folder has no such repository. */
+async function originOf(folder: string): Promise<string | null> {
+  const query = git(folder, ['config', '--file', 'config', 'remote.origin.url']);
+  return await query.then(
+    (output) => output.toString().trim(),
+    () => null,
+  );
+}
+
 async function fetchCommit(folder: string, commit: string, signal?: AbortSignal): Promise<void> {
   if ((await commitOf(folder, commit)) !== null) return;
   await git(folder, [...FETCH, 'origin', `+${commit}:${FETCHED_REF}`], signal && { signal });
@@ -134,6 +143,9 @@ async function fetchSubmodules(parent: Source, readable: readonly string[]): Pro
     const connected = readable.find((url) => isSameRepository(url, address));
     const source = { folder: join(parent.folder, 'modules', name), url: connected ?? address, commit };
     try {
+      // Objects from another address must not hide that this one is wrong.
+      if ((await originOf(source.folder)) !== `${source.url}.git`)
+        await rm(source.folder, { recursive: true, force: true });
       await mkdir(source.folder, { recursive: true });
       await initialize(source.folder, source.url, commit);
       await fetchCommit(source.folder, commit, connected ? undefined : AbortSignal.timeout(LIMITS.pipelineFetchMs));

@@ -10,10 +10,7 @@ import { withReuseSettings } from './job-inputs.ts';
 import { derivedNumericId, type PipelineJobStart } from './job-spec.ts';
 
 /** Where the configuration of a child pipeline comes from. */
-export interface ChildConfigSources extends Pick<
-  PlanRequest,
-  'repository' | 'others' | 'changes' | 'ownChanges' | 'onUnknownValue'
-> {
+export interface ChildConfigSources extends Pick<PlanRequest, 'repository' | 'others' | 'changes' | 'onUnknownValue'> {
   readonly readArtifact: Extract<ConfigRoot, { readonly kind: 'trigger' }>['readArtifact'];
   /** The variables of the project whose values this process knows. */
   readonly known: readonly CiVariable[];

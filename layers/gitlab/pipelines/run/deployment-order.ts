@@ -8,7 +8,7 @@ import { deploymentOf } from '../../../../src/jobs/debug-copy.ts';
 import type { PipelineView } from '../../api/pipeline-view.ts';
 import { ENVIRONMENT_LABELS } from '../../rules/pipelines/deployment.ts';
 import { hashJobPath, hasStarted, type PipelineJobState } from './pipeline-state.ts';
-import { PIPELINE_LABELS } from './record.ts';
+import { isPlaceholder } from './placeholder.ts';
 import type { StoredRun } from './stored-run.ts';
 
 // The tests of an older commit can take longer than those of a newer one. Its deployment is then refused.
@@ -146,9 +146,4 @@ function postponedUntil({ waitsFor }: JobView): number {
 
 function isDeployment(job: JobView): boolean {
   return job.parent === null && !isPlaceholder(job) && job.spec.labels?.[ENVIRONMENT_LABELS.action] === undefined;
-}
-
-/** The placeholder of a job that cannot start has neither a script nor a child. */
-function isPlaceholder({ spec: { labels = {}, commandLine } }: JobView): boolean {
-  return commandLine !== true && labels[PIPELINE_LABELS.child] === undefined;
 }

@@ -24,6 +24,7 @@ import { type ArtifactProducer, earliestStart, timesByDepth, timesOfHits } from 
 import { type DeclaredInputs, declaredInputsOf, withDeclaredVariables } from './job-inputs.ts';
 import { machineForTags } from './machine-for-tags.ts';
 import { fullName } from './pipeline-state.ts';
+import { PLACEHOLDER_COMMAND } from './placeholder.ts';
 import { PIPELINE_LABELS, PIPELINE_RETENTION, type RunRecord } from './record.ts';
 
 // This module translates the jobs of a pipeline to jobs of the cluster.
@@ -61,10 +62,10 @@ export interface PipelineJobStart<Job extends PlannedJob = PlannedJob> {
 /** The choices with which a job is submitted. They are relaxed when the cluster refuses the job. */
 export interface SubmissionChoices {
   /**
-   * Whether a runner must have the job's tags. With `ignore`, only the tags that name a system, architecture or GPU
-   * apply.
+   * What happens if no runner has the job's tags. With `require`, the job is refused. With `await`, it waits for such a
+   * runner. With `ignore`, only the tags that name a system, architecture or GPU apply.
    */
-  readonly tags: 'require' | 'ignore';
+  readonly tags: 'require' | 'await' | 'ignore';
   /** The level that the cluster is assumed to have. */
   readonly level: number;
   /** The access that the job gets unless the settings of the pipeline specify one. The default is `own`. */
@@ -120,6 +121,7 @@ export function scriptSpec(start: PipelineJobStart<ScriptJob>, placement: Submis
     ...spec,
     resources: machine.hasGpu ? { ...resources, gpu: resources?.gpu || 1 } : resources,
     ...(limits && { limits }),
+    ...(placement.tags === 'await' && { infeasible: 'wait', queueTimeout: `${LIMITS.pipelineTagWaitMs}ms` }),
     commandLine: true,
     ...(access === 'project' && { access }),
     labels: {
@@ -296,7 +298,7 @@ export function holdsResourceGroup(job: PlannedJob): boolean {
  */
 export function failureSpec(start: Pick<PipelineJobStart, 'run' | 'job' | 'path'>, reason: string): JobSpec {
   const stdin = `${reason.slice(0, LIMITS.specBytes / 8).toWellFormed()}\n`;
-  return { ...commonFields(start), command: ['sh', '-c', 'cat; exit 1'], stdin };
+  return { ...commonFields(start), command: PLACEHOLDER_COMMAND, stdin };
 }
 
 function commonFields({ run, job, path }: Pick<PipelineJobStart, 'run' | 'job' | 'path'>): Omit<JobSpec, 'command'> {

@@ -31,7 +31,7 @@ import {
   triggerSpec,
 } from './job-spec.ts';
 import { allJobs, allPipelines, fullName, type PipelineJobState, type PipelineState } from './pipeline-state.ts';
-import { recordedOwnChanges, type RunRecord, storeRecord } from './record.ts';
+import { type RunRecord, storeRecord } from './record.ts';
 import type { LocalSources } from './recorded-sources.ts';
 import type { StoredRun } from './stored-run.ts';
 
@@ -159,8 +159,10 @@ export class JobStarter {
     const hasTags = start.job.tags.length > 0;
     // A size that the job has declared must not move it away from the machines that have its tags.
     const forTags = start.usesDeclaredSize === true ? { ...spec, resources: { cpu: 0 }, limits: undefined } : spec;
+    // Nobody reads the warnings of a connected repository, so its job must not leave the machines that it has named.
+    const withoutRunner = this.#run.record.event === undefined ? 'ignore' : 'await';
     if (hasTags && placement.tags === 'require' && (await this.#needsStoppedWorker(forTags)))
-      return await this.#startScript(start, { ...placement, tags: 'ignore' });
+      return await this.#startScript(start, { ...placement, tags: withoutRunner });
     try {
       await this.#run.submit(start, { ...spec, ...this.#extra });
     } catch (error) {
@@ -178,9 +180,9 @@ export class JobStarter {
       const needsSandbox = spec.reuse !== undefined && spec.image === undefined && spec.reuse.system === undefined;
       if (needsSandbox && (isInfeasible(error) || forbids(error, 'isolation')))
         return await this.#startScript(start, { ...placement, lacksSandbox: true });
-      const mayBeTooLarge = start.usesDeclaredSize === true && !refusesConstraint(error);
-      if (isInfeasible(error) && hasTags && placement.tags === 'require' && !mayBeTooLarge)
-        return await this.#startScript(start, { ...placement, tags: 'ignore', lacksSandbox: false });
+      const mayLackTags = refusesConstraint(error) || (withoutRunner === 'ignore' && start.usesDeclaredSize !== true);
+      if (isInfeasible(error) && hasTags && placement.tags === 'require' && mayLackTags)
+        return await this.#startScript(start, { ...placement, tags: withoutRunner, lacksSandbox: false });
       const isPrivileged = spec.services?.some(({ privileged }) => privileged) === true;
       // Retry without privileges, because many configurations give the service docker:dind to jobs that do not use it.
       if (isPrivileged && (forbids(error, 'services') || isInfeasible(error) || needsUpgrade(error)))
@@ -222,7 +224,6 @@ export class JobStarter {
       known: this.#local.variables,
       onUnknownValue: this.#local.onUnknownValue,
       changes: async (ref) => (ref === null ? record.changes : this.#local.changesSince(ref)),
-      ownChanges: recordedOwnChanges(record),
       readArtifact(job, path) {
         const view = jobs.get(job)?.view ?? null;
         return readGeneratedConfig(client, view, path).catch(throwIfArtifactsGone(view));

@@ -4,6 +4,7 @@ import { assert } from '../../../../src/base/errors.ts';
 import type { CiVariable } from '../../rules/job/variables.ts';
 import { exitCodeOfJob } from '../../../../node/client/job-exit.ts';
 import type { PlannedJob, TriggerJob } from '../plan/plan.ts';
+import { isPlaceholder } from './placeholder.ts';
 import type { PipelineRecord } from './record.ts';
 import { combinedStatus, type PipelineJobOutcome, outcomesOf, type Status } from './status.ts';
 
@@ -137,7 +138,7 @@ function submittedState(instance: Instance, submitted: SubmittedPipelineJob, fac
   const optional =
     typeof allowFailure === 'boolean'
       ? allowFailure
-      : view.state === 'failed' && allowFailure.includes(exitCodeOfJob(view));
+      : hasFailedInScript(view) && allowFailure.includes(exitCodeOfJob(view));
   const own = { ...instance, view, optional, status: statusOf(view), child: null };
   // A child begins when the delay of its trigger job is over, and that job has its resource group.
   if (planned.kind !== 'trigger' || submitted.child === null || !hasStarted(view)) return own;
@@ -154,6 +155,11 @@ export function outcomeOfTrigger({ strategy, allowFailure }: TriggerJob, child: 
   if (strategy === null) return { status: 'success', optional };
   if (child === 'manual') return { status: 'manual', optional: false };
   return { status: child === 'skipped' && strategy === 'depend' ? 'failed' : child, optional };
+}
+
+/** Whether the exit code of a job is that of its script, and not a stand-in for a script that has not run or has passed. */
+function hasFailedInScript(view: JobView): boolean {
+  return view.state === 'failed' && (Boolean(view.exitCode) || view.signal !== null) && !isPlaceholder(view);
 }
 
 function statusOf(view: JobView): Status {

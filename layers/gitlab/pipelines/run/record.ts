@@ -12,7 +12,7 @@ import { CHILD_LABEL, GROUP_LABELS } from '../../rules/pipelines/pipeline.ts';
 import { downloadBlob, putBlob } from '../../../../node/client/stored-content.ts';
 import { readAtMost } from '../../../../node/platform/streams/byte-reader.ts';
 import type { Checkouts } from '../plan/job-checkout.ts';
-import type { PipelinePlan, PlanRequest } from '../plan/plan.ts';
+import type { PipelinePlan } from '../plan/plan.ts';
 
 // This module defines what the cluster stores of a pipeline besides its group and its jobs
 // (docs/internals/formats.md#pipelines).
@@ -54,8 +54,6 @@ export interface RunRecord extends PipelineRecord {
   readonly revision: string;
   /** The paths that the event has changed, or null if every `changes` matches. */
   readonly changes: readonly string[] | null;
-  /** See `PlanRequest.ownChanges`. */
-  readonly ownChanges?: readonly string[] | null;
   /** What the child pipelines read from elsewhere; see `recordedSourcesOf`. Records of earlier versions lack it. */
   readonly recorded?: RecordedSources;
   /** The secrets that only this run has. */
@@ -136,8 +134,4 @@ function throwGone(error: unknown): never {
  */
 function tooLarge(): Rejection {
   return new Rejection('tooLarge', `the plan has more than ${LIMITS.pipelineRecordBytes} bytes (pipelineRecordBytes)`);
-}
-
-export function recordedOwnChanges({ ownChanges }: RunRecord): PlanRequest['ownChanges'] {
-  return ownChanges === undefined ? undefined : async () => ownChanges;
 }

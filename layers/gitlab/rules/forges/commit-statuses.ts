@@ -41,6 +41,8 @@ export interface ShownStatus {
 export interface WantedStatus extends CommitStatus {
   /** Whether the status only replaces an existing one. */
   readonly isOptional?: boolean;
+  /** Whether the job is from an earlier push of this commit to the same branch, and the last one has not run it. */
+  readonly isLeftOver?: boolean;
 }
 
 /** A job of a pipeline that was submitted. Its id is null if a retry has skipped it since. */
@@ -122,9 +124,12 @@ export function joinJobStatuses(
   const latest = latestOfEachRef(all);
   const of = (some: readonly EventFacts[]): readonly WantedStatus[] =>
     some.flatMap((facts) => statuses.get(facts) ?? []);
-  const deciding = of(latest.filter((facts) => !isExcused(facts, latest)));
-  const worstLast = deciding.toSorted((a, b) => STATES.indexOf(b.state) - STATES.indexOf(a.state));
-  return [...byContext([...of(all), ...worstLast]).values()];
+  const deciding = latest.filter((facts) => !isExcused(facts, latest));
+  const pushed = new Set(deciding.flatMap(({ event }) => (isOfPush(event) ? [event.ref] : [])));
+  const earlier = of(all.filter((facts) => pushed.has(facts.event.ref) && !latest.includes(facts)));
+  const leftOver = earlier.map((status) => ({ ...status, isLeftOver: true }));
+  const worstLast = of(deciding).toSorted((a, b) => STATES.indexOf(b.state) - STATES.indexOf(a.state));
+  return [...byContext([...of(all), ...leftOver, ...worstLast]).values()];
 }
 
 /** Returns the last status with each context. */
@@ -159,14 +164,14 @@ export function missingStatuses(
 }
 
 /**
- * Turns a success into a failure while the forge shows a failed job of which the cluster knows nothing. Its pipeline has
- * expired, or is from an earlier connection, and the pipelines since then have not run that job.
+ * Turns a success into a failure while the commit has a failed job that the pipelines since then have not run. That job is
+ * left over, or only the forge shows it, because its pipeline has expired or is from an earlier connection.
  */
 function withForgottenFailure(wanted: readonly WantedStatus[], shown: readonly ShownStatus[]): readonly WantedStatus[] {
   const contexts = new Set(wanted.map(({ context }) => context.toLowerCase()));
-  const forgotten = shown.find(
-    ({ context, state }) =>
-      state === 'failure' && context.startsWith(JOB_PREFIX) && !contexts.has(context.toLowerCase()),
+  const unknown = shown.filter(({ context }) => context.startsWith(JOB_PREFIX) && !contexts.has(context.toLowerCase()));
+  const forgotten = [...wanted.filter(({ isLeftOver }) => isLeftOver), ...unknown].find(
+    ({ state }) => state === 'failure',
   );
   if (forgotten === undefined) return wanted;
   const description = clip(`Failed earlier: ${forgotten.context.slice(JOB_PREFIX.length)}`, DESCRIPTION_LENGTH);

@@ -6,7 +6,7 @@ const side = z.object({
   ref: z.string(),
   sha: z.string(),
   /** The repository, or null if the fork was deleted. */
-  repo: z.object({ full_name: z.string(), html_url: z.string() }).nullish(),
+  repo: z.object({ id: z.number().nullish(), full_name: z.string(), html_url: z.string() }).nullish(),
 });
 
 /** A pull request as GitHub, Gitea and Forgejo describe it, in their API and in the events of workflows. */

@@ -30,10 +30,8 @@ export interface RepositoryEvent {
   readonly ref: string | null;
   /** The commit, or null until the forge has said where the ref is. */
   readonly commit: string | null;
-  /** The commit with which `rules:changes` compares a push. It is absent if all files count as changed. */
-  readonly before?: string;
   /** The result of `baseOfPush` when the event was first accepted. */
-  readonly movedFrom?: string;
+  readonly before?: string;
   /** The variables of a manual run. */
   readonly variables?: VariableValues;
   /** Who has approved or retried the event. */
@@ -69,6 +67,8 @@ export type EventStage =
   | { readonly kind: 'ignored'; readonly reason: string }
   | { readonly kind: EventEnd; readonly reason: string };
 
+const UNTESTED: readonly EventStage['kind'][] = ['received', 'needsApproval', 'preparing', 'failed'];
+
 /** Returns whether the event stands for a change at the forge. Only such events move heads and have statuses. */
 export function isOfForge({ cause }: Pick<RepositoryEvent, 'cause'>): boolean {
   return cause === 'delivery' || cause === 'poll';
@@ -87,18 +87,18 @@ export function isPast({ stage }: Pick<RepositoryEvent, 'stage'>): boolean {
 }
 
 /**
- * Returns the commit from which a push counts as having moved its ref, if one is known. A push that replaces one without
- * a pipeline includes the changes of that.
+ * Returns the commit from which a push counts as having moved its ref, if one is known. A push includes the changes of
+ * an earlier one whose pipeline has not started yet, or could not be started.
  * @param previous the event of the ref's head
  */
 export function baseOfPush(
-  event: Pick<RepositoryEvent, 'movedFrom'>,
+  event: Pick<RepositoryEvent, 'before'>,
   head: RefPosition | undefined,
   previous: RepositoryEvent | undefined,
   { commit }: RefPosition,
 ): string | undefined {
-  const isReplaced = previous !== undefined && !isPast(previous) && previous.stage.kind !== 'started';
-  const base = event.movedFrom ?? (isReplaced ? previous.movedFrom : head?.commit);
+  const isUntested = previous !== undefined && UNTESTED.includes(previous.stage.kind);
+  const base = event.before ?? (isUntested ? previous.before : head?.commit);
   return base === commit ? undefined : base;
 }
 

@@ -140,10 +140,15 @@ export class Variables {
 
   /** Expands a text like `expand`, but references to unknown variables stay, because a path may contain `$`. */
   expandKnown(text: string): string {
+    return textOf(this.knownParts(text));
+  }
+
+  /** Expands a text like `parts`, but references to unknown variables stay. */
+  knownParts(text: string): readonly ValuePart[] {
     const escaped = text.replaceAll(this.#pattern, (written, braced?: string, bare?: string) =>
       this.#all.has(braced ?? bare ?? '') ? written : written.replaceAll('$', () => '$$'),
     );
-    return this.expand(escaped);
+    return this.parts(escaped);
   }
 
   /**

@@ -24,6 +24,25 @@ test('reports a ref that does not exist at its rule', async () => {
   expect(await problemsOf({ a: job({ rules }) })).toEqual(['ci.yml:4:7: jobs:a:rules gone is unknown']);
 });
 
+test.each(['changes', 'exists'])(
+  '%s uses the value of a private variable, or says that it needs it',
+  async (clause) => {
+    const text = `a: {script: x, rules: [{${clause}: [$DIR/*]}]}`;
+    const planWith = (variable: object) => {
+      const project = [{ key: 'DIR', value: 'src', private: true as const, ...variable }];
+      return planPipeline(requestOf(text, { project, changes: ['src/a.c'], files: { 'src/a.c': '' } }));
+    };
+    expect((await planWith({})).plan?.jobs).toHaveLength(1);
+    await expect(planWith({ stored: true })).rejects.toThrow('needs the value of DIR');
+  },
+);
+
+test('an include does not take a private variable for an empty one', async () => {
+  const project = [{ key: 'KIND', value: 'strict-', private: true as const }];
+  const request = requestOf('include: ${KIND}jobs.yml', { project, files: { 'jobs.yml': 'a: {script: x}' } });
+  await expect(planPipeline(request)).rejects.toThrow('KIND is private');
+});
+
 test('explains each decision without private values', async () => {
   const text = `a: {script: x, rules: [{if: $KEY =~ /^hid/}], resource_group: $KEY}
 b: {script: x, rules: [{if: $UNSET}, {if: $KEY, exists: [$KEY]}]}

@@ -10,8 +10,6 @@ function judge(commit: number, facts: Partial<RefFacts>) {
   const known = {
     current: { commit: commitId(commit) },
     head,
-    previous: undefined,
-    previousStatus: undefined,
     isRepeated: false,
   };
   return judgeEvent(event as RepositoryEvent & { ref: string }, { ...known, ...facts });
@@ -21,28 +19,6 @@ it('starts nothing for a repeated, late or invented delivery', () => {
   expect(judge(2, {})).toMatchObject({ stage: { kind: 'ignored' } });
   expect(judge(1, { current: { commit: commitId(2) } })).toMatchObject({ stage: { kind: 'superseded' } });
   expect(judge(3, { current: null })).toMatchObject({ kind: 'end', isRefGone: true });
-});
-
-it('compares a push with the last commit whose changes have passed', () => {
-  expect(judge(3, {})).toMatchObject({ kind: 'accept', before: null });
-  const previous = { stage: { kind: 'preparing' }, before: commitId(1) } as RepositoryEvent;
-  expect(judge(3, { previous })).toMatchObject({ kind: 'accept', before: commitId(1) });
-  const skipped = { ...previous, stage: { kind: 'noJobs' } } as RepositoryEvent;
-  expect(judge(3, { previous: skipped })).toMatchObject({ before: commitId(1) });
-  const started = { ...previous, stage: { kind: 'started' } } as RepositoryEvent;
-  for (const previousStatus of ['running', 'failed', 'canceled', 'manual', 'skipped'] as const)
-    expect(judge(3, { previous: started, previousStatus })).toMatchObject({ before: commitId(1) });
-  expect(judge(3, { previous: started, previousStatus: 'success' })).toMatchObject({ before: commitId(2) });
-});
-
-it('counts all files as changed after two pipelines that have not passed', () => {
-  const facts = { previous: { before: commitId(1) } as RepositoryEvent, previousStatus: 'failed' } as const;
-  expect(judge(3, { ...facts, beforePrevious: { commit: commitId(4), status: 'success' } })).toMatchObject({
-    before: commitId(4),
-  });
-  expect(judge(3, { ...facts, beforePrevious: { commit: commitId(4), status: 'failed' } })).toMatchObject({
-    before: null,
-  });
 });
 
 it('runs a draft again once it is ready', () => {
@@ -62,10 +38,4 @@ it('starts an old commit of a branch only for its pull request', () => {
   const head = { commit: commitId(2), event: null } as RepositoryHead;
   expect(judge(2, { head })).toMatchObject({ stage: { kind: 'ignored' } });
   expect(judge(2, { head, isSourceOfRequest: true })).toMatchObject({ kind: 'accept' });
-});
-
-it('counts all files as changed for a commit that has already failed', () => {
-  const facts = { previous: {} as RepositoryEvent, previousStatus: 'success' } as const;
-  expect(judge(1, facts)).toMatchObject({ before: commitId(2) });
-  expect(judge(1, { ...facts, isInDoubt: true })).toMatchObject({ kind: 'accept', before: null });
 });
