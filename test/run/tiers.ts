@@ -49,6 +49,7 @@ const EXTRA = [
   'test/e2e/clients/{android-in-ci-jobs,client-browser,client-package,tests-in-ci-jobs}.test.ts',
   'test/e2e/cluster/{full-backup,upgrade-to-next}.test.ts',
   'test/e2e/console/{console,names}.test.ts',
+  'test/e2e/forges/false-statuses.test.ts',
   'test/e2e/installation/{dev,image-addresses,image-without-root,kubernetes}.test.ts',
   'test/e2e/jobs/{behind-others,compile,job-surroundings,preemption}.test.ts',
   'test/e2e/pools/{guides,local-sandboxes,slurm}.test.ts',

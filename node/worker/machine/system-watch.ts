@@ -111,7 +111,7 @@ export class SystemWatch {
   /** Reads one path at a time, so that a file system that hangs occupies only one thread of the pool. */
   async #identify(): Promise<string> {
     const { variables = {}, jobUser } = this.#options;
-    const lines = [JSON.stringify([variables, jobUser, process.env['PATH']])];
+    const lines = [JSON.stringify([variables, jobUser, process.getuid?.(), process.env['PATH']])];
     for (const path of this.#paths) {
       // A path that cannot be read is absent for sandboxes too.
       const own = await lstat(path).catch(() => null);

@@ -72,7 +72,10 @@ function coversChild(state: ClusterState, parent: Job, child: Job): boolean {
   // The key has the rule for memory of the parent's queue.
   if (plan.queue !== parent.plan.queue || plan.project !== parent.plan.project) return false;
   // A child's own hit could be older than the parent allows.
-  if (spec.reuse !== undefined || imagesOf(spec).some((name) => !name.includes('@'))) return false;
+  if (spec.reuse !== undefined) return false;
+  // A hit checks and keeps only the images of the parent.
+  const pinned = resultKeyOf(parent)?.facts.images ?? [];
+  if (imagesOf(spec).some((name) => !pinned.includes(name))) return false;
   if (spec.helper !== undefined && parent.spec.reuse?.system === undefined) return false;
   if (spec.commandLine && !parent.spec.commandLine) return false;
   return !isLive(child) || (isLive(parent) && hasSystemOfParent(state, parent, child));
