@@ -24,7 +24,7 @@ export async function awaitEvent(
   let event = first;
   while (event.state === 'preparing' || (event.state === 'received' && performance.now() < giveUpAt)) {
     const { job } = event;
-    if (signal.aborted && job !== null) await retryRequest(() => client.jobs.cancel(job)).catch(nullOn('wrongState'));
+    if (signal.aborted && job !== null) await retryRequest(() => client.jobs.cancel(job)).catch(nullOn('alreadyFinal'));
     await sleep(POLL_MS);
     event = await retryRequest(() => client.call('GET /v1/repository-events/:id', { params: { id: first.id } }));
   }

@@ -80,8 +80,10 @@ async function skipImportedTags(context: ForgeContext, repository: Repository, c
   const { id, isRestored } = repository;
   const { state } = context.replica;
   const hasRoom = refuseMoreRefs(state, repository, 1) === null;
+  const canRecord = (ref: string): boolean =>
+    hasRoom || state.of(GitlabTables).repositoryHeads.has(headKey({ repository: id, ref }));
   const tags = new Map(
-    [...current].filter(([ref, { commit }]) => hasRoom && isChangedTag(state, repository, ref, commit)),
+    [...current].filter(([ref, { commit }]) => canRecord(ref) && isChangedTag(state, repository, ref, commit)),
   );
   const ignored = whyTagsAreSkipped(state, repository, tags);
   if (ignored !== null || isRestored) await recordRefs(context, id, tags, 'replace');

@@ -7,6 +7,7 @@ import { isDebugCopy } from '../../../src/jobs/debug-copy.ts';
 import type { LiveJob } from '../../../src/jobs/job.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { ClusterState } from '../../../src/state/index.ts';
+import { isUnprotectedJob } from '../../../src/state/member.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
 import type { Member } from '../member/member.ts';
 import type { AccessNotes } from './access-notes.ts';
@@ -160,9 +161,10 @@ function claimsOf(
 }
 
 /** Only the jobs of a connected repository have this claim, because any other job names its ref itself. */
-function refClaimOf({ groups }: ClusterState, { trust, plan }: LiveJob): JWTPayload {
-  if (trust === undefined) return {};
-  const hasLostProtection = plan.group !== null && groups.get(plan.group)?.trust === 'unprotected';
+function refClaimOf(state: ClusterState, job: LiveJob): JWTPayload {
+  if (job.trust === undefined) return {};
+  const { group } = job.plan;
+  const hasLostProtection = group !== null && state.groups.get(group)?.trust === 'unprotected';
   // The value is a text, as in GitLab.
-  return { ref_protected: String(trust === 'protected' && !hasLostProtection) };
+  return { ref_protected: String(!isUnprotectedJob(state, job) && !hasLostProtection) };
 }

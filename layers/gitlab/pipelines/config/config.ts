@@ -44,7 +44,7 @@ export interface PipelineConfigRequest {
   readonly others: OtherSources;
   /** The variables for the locations of includes and for `expand_vars`. Private variables are left out. */
   readonly variables: ReadonlyMap<string, string>;
-  /** The names of the private variables, which a location must not use. */
+  /** The names of the private variables and of those that refer to one, which a location must not use. */
   readonly privateKeys?: ReadonlySet<string>;
   /**
    * Returns whether the `rules` of an include allow it.

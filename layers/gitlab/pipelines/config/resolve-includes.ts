@@ -206,7 +206,8 @@ function rejectCycle(inclusion: Inclusion, parents: readonly Inclusion[]): void 
 function readInclude(written: Tree, { variables, privateKeys }: PipelineConfigRequest): IncludeEntry {
   const expand = (tree: Tree): string =>
     expandVariables(formatTree(tree), tree.at, (key) => {
-      if (privateKeys?.has(key)) fail(tree.at, `${key} is private, so it cannot be in the location of an include`);
+      if (privateKeys?.has(key))
+        fail(tree.at, `${key} is private or uses a private variable, so it cannot be in the location of an include`);
       return variables.get(key) ?? '';
     });
   const entry =

@@ -106,10 +106,12 @@ async function loadDefinitions(request: PlanRequest): Promise<GraphContext> {
 function loadWithIncludes(request: PlanRequest): Promise<Config> {
   const variables = pipelineVariables(request, []);
   const visible = [...variables].filter((variable) => !variable.private && !variable.file);
+  const usesPrivate = (variable: CiVariable): boolean =>
+    variables.partsOf(variable).some((part) => typeof part !== 'string' && part.private);
   return loadConfig({
     ...request,
     variables: new Map(visible.map(({ key, value, raw }) => [key, raw ? value : variables.expandKnown(value)])),
-    privateKeys: new Set([...variables].flatMap((variable) => (variable.private ? variable.key : []))),
+    privateKeys: new Set([...variables].filter(usesPrivate).map(({ key }) => key)),
     allowsInclude: (rules, repository) => allowsInclude(new Conditions({ ...request, repository }), rules, variables),
   });
 }

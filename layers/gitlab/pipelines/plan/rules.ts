@@ -1,3 +1,4 @@
+import { Rejection } from '../../../../src/base/errors.ts';
 import type { ValuePart, Variables } from '../../rules/job/variables.ts';
 import type { Config, KeyPath, RepositoryFiles } from '../config/config.ts';
 import { type Expression, parseExpression, UnknownValue } from '../variables/expression.ts';
@@ -120,7 +121,10 @@ export class Conditions {
     return matchesAll || (await this.changed(this.#expand(condition, variables)));
   }
 
-  /** Only the paths get the values of private variables, because messages quote the other fields. */
+  /**
+   * Only the paths may use private variables, because messages quote the other fields.
+   * @throws Rejection
+   */
   #expand({ paths = [], ...texts }: FileCondition, variables: Variables): FileCondition {
     const valueOf = (part: ValuePart): string => {
       if (typeof part === 'string') return part;
@@ -128,6 +132,11 @@ export class Conditions {
       this.#sources.onUnknownValue?.(part);
       throw new UnknownValue(part);
     };
+    for (const [key, text] of Object.entries(texts)) {
+      const hidden = variables.knownParts(text).find((part) => typeof part !== 'string');
+      if (hidden !== undefined)
+        throw new Rejection('invalidRequest', `${key} cannot use ${hidden.key}, which is private or a file`);
+    }
     return {
       ...Object.fromEntries(Object.entries(texts).map(([key, text]) => [key, variables.expandKnown(text)])),
       paths: paths.map((path) => variables.knownParts(path).map(valueOf).join('')),

@@ -180,7 +180,8 @@ export class JobStarter {
       const needsSandbox = spec.reuse !== undefined && spec.image === undefined && spec.reuse.system === undefined;
       if (needsSandbox && (isInfeasible(error) || forbids(error, 'isolation')))
         return await this.#startScript(start, { ...placement, lacksSandbox: true });
-      const mayLackTags = refusesConstraint(error) || (withoutRunner === 'ignore' && start.usesDeclaredSize !== true);
+      const mayBeCause = withoutRunner === 'await' ? refusesCombination(error) : start.usesDeclaredSize !== true;
+      const mayLackTags = refusesConstraint(error) || mayBeCause;
       if (isInfeasible(error) && hasTags && placement.tags === 'require' && mayLackTags)
         return await this.#startScript(start, { ...placement, tags: withoutRunner, lacksSandbox: false });
       const isPrivileged = spec.services?.some(({ privileged }) => privileged) === true;
@@ -346,6 +347,11 @@ function refusesPatterns(error: unknown): error is ApiError {
 
 function refusesConstraint(error: unknown): boolean {
   return error instanceof ApiError && error.problem.field?.startsWith('constraints[') === true;
+}
+
+/** Whether each demand of a job is met by some runner, but all of them by none. */
+function refusesCombination(error: unknown): boolean {
+  return isInfeasible(error) && !error.problem.field;
 }
 
 function isInfeasible(error: unknown): error is ApiError {

@@ -41,6 +41,7 @@ function listen({ logger }: { readonly logger: Logger }, host: string, port: num
 export function createApiRelay({ logger }: { readonly logger: Logger }, host: string, port: number): Server {
   const server = createServer({ allowHalfOpen: true, noDelay: true }, (client) => {
     const api = connect({ host, port, allowHalfOpen: true, noDelay: true });
+    client.once('close', () => api.destroySoon());
     for (const [from, to] of [
       [client, api],
       [api, client],

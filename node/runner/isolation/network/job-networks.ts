@@ -1,5 +1,5 @@
 import { closeSync, readFileSync, readlinkSync, writeSync } from 'node:fs';
-import type { Server } from 'node:net';
+import type { Socket } from 'node:net';
 import type { Logger } from 'pino';
 import { errorCode, Fault } from '../../../../src/base/errors.ts';
 import { shellCode } from '../../../../src/base/shell-code.ts';
@@ -289,7 +289,7 @@ exec ${NSENTER} --target "$pid" ${options.join(' ')} -- "$@" ${fd}<&-`;
     const { logger } = this.#dependencies;
     const { within, pasta, forwarder } = this.#options;
     const forwards = forwardsTo(target, adbPort);
-    const relays = new Set<Server>();
+    const relays = new DisposableStack();
     const ready = (pid: number | null): void => {
       namespace.pid = pid;
       for (const notify of namespace.waiting) notify(pid);
@@ -311,9 +311,9 @@ exec ${NSENTER} --target "$pid" ${options.join(' ')} -- "$@" ${fd}<&-`;
       const problem = await this.#secure(pid, reach);
       if (problem !== null) return problem;
       const relay = async (forward: Forward): Promise<void> => {
-        const server = await this.#relay(pid, forward);
-        if (namespace.isOver) server.close();
-        else relays.add(server);
+        const opened = await this.#relay(pid, forward);
+        if (relays.disposed) opened[Symbol.dispose]();
+        else relays.use(opened);
       };
       if (forwarder === 'runner') await Promise.all(forwards.map(relay));
       if (target !== null && isPrivileged && this.#dependencies.inNetworkOf !== null) {
@@ -345,8 +345,7 @@ exec ${NSENTER} --target "$pid" ${options.join(' ')} -- "$@" ${fd}<&-`;
         if (!namespace.isOver) end();
         namespace.isOver = true;
         // The relays are closed too, because their sockets would keep the namespace alive.
-        for (const relay of relays) relay.close();
-        relays.clear();
+        relays.dispose();
       },
     };
     return namespace;
@@ -356,11 +355,18 @@ exec ${NSENTER} --target "$pid" ${options.join(' ')} -- "$@" ${fd}<&-`;
    * Serves a port in the network of the process `pid`.
    * @throws Fault or a system error
    */
-  async #relay(pid: number, { inside, target }: Forward): Promise<Server> {
+  async #relay(pid: number, { inside, target }: Forward): Promise<Disposable> {
     const { logger, listenInside } = this.#dependencies;
     const server = createApiRelay({ logger }, target.host, target.port);
+    const clients = new Set<Socket>();
+    server.on('connection', (client) => void clients.add(client.once('close', () => clients.delete(client))));
     await listenInside(server, { ...inside, pid, enter: this.#enterCommand(pid) });
-    return server;
+    return {
+      [Symbol.dispose]() {
+        server.close();
+        for (const client of clients) client.destroy();
+      },
+    };
   }
 
   /** Checks and guards the network of the process `pid`. Returns why jobs must not join it, or null. */

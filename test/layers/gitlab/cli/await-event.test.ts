@@ -1,6 +1,8 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { awaitEvent } from '../../../../layers/gitlab/cli/await-event.ts';
+import type { Problem } from '../../../../src/api/views/views.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
+import { ApiError } from '../../../../src/client/http/client-error.ts';
 
 it.each([
   ['received', 'received'],
@@ -18,4 +20,16 @@ it.each([
   state = 'started';
   await vi.advanceTimersByTimeAsync(1000);
   expect(await waiting).toEqual({ state: last });
+});
+
+it('an interrupt cancels the pipeline that a job has started just before its end', async () => {
+  const cancelled: string[] = [];
+  const client = {
+    call: async () => ({ state: 'started', job: 'j', pipeline: 'p' }),
+    jobs: { cancel: () => Promise.reject(new ApiError({ code: 'alreadyFinal', detail: 'ended' } as Problem, '')) },
+    pipelines: { cancel: async (id: string) => cancelled.push(id) },
+  };
+  const preparing = { id: 'e', state: 'preparing', job: 'j' };
+  await expect(awaitEvent(client as never, preparing as never, AbortSignal.abort('stop'))).rejects.toBe('stop');
+  expect(cancelled).toEqual(['p']);
 });
