@@ -123,6 +123,22 @@ describe(
       expect((await repo.events()).find((event) => event.commit === commit)?.reason).toContain('can mean refs/tags/');
     });
 
+    it('is compared with a tag although a branch has its name', async () => {
+      const config = (base: string) => ({
+        lint: { script: 'true' },
+        check: { script: 'grep pass result', rules: [{ changes: { paths: ['result'], compare_to: base } }] },
+      });
+      const repo = await connectNew(cluster(), gitea, 'compared', { lint: { script: 'true' } });
+      repo.copy.git('push', 'origin', 'HEAD:refs/tags/v1');
+      repo.push('v1', { result: 'fail' });
+      repo.push('refs/tags/v1', {});
+      const verdictWith = (base: string) =>
+        repo.verdictOf(repo.push('main', { '.gitlab-ci.yml': JSON.stringify(config(base)) }));
+      expect(await verdictWith('refs/tags/v1')).toBe('failure');
+      expect(await verdictWith('refs/heads/v1')).toBe('success');
+      expect(await verdictWith('v1')).toBe('error');
+    });
+
     it('releases no imported or rewritten tag, although each has a delivery', async () => {
       const repo = await connectNew(cluster(), gitea, 'imported', { check: CHECK });
       const tags = Array.from({ length: LIMITS.forgeNewTags + 1 }, (_, at) => `HEAD:refs/tags/v${at}`);

@@ -1,6 +1,8 @@
 // This module finds what a push or a merge request has changed, and the commits that it is compared with.
+import { Rejection } from '../../../../src/base/errors.ts';
+import { COMMIT_ID } from '../../rules/forges/repository.ts';
 import type { VariableValues } from '../../rules/job/variables.ts';
-import { type Checkout, SHALLOW_ADVICE } from './checkout.ts';
+import { type Checkout, commitOf, SHALLOW_ADVICE } from './checkout.ts';
 
 /** GitLab's value for a commit that does not exist, such as the one before a new branch. */
 export const NO_COMMIT = '0'.repeat(40);
@@ -53,6 +55,24 @@ export async function changesOf(checkout: Checkout, request: ChangesRequest): Pr
   if (parent !== null) return checkout.changesSince(parent);
   if (await checkout.isShallow()) warn(await missingBase(checkout, 'the previous commit'));
   return null;
+}
+
+/**
+ * Returns the commit that a `compare_to` names in the mirror of a forge, or the text itself if it names no branch or tag.
+ * Any writer may be able to push a branch with the name of a tag, or the other way round, so neither replaces the other.
+ * @throws Rejection
+ */
+export async function resolveAtForge(checkout: Checkout, ref: string): Promise<string> {
+  const [, space, name = ref] = /^refs\/(heads|tags)\/(.+)$/.exec(ref) ?? [];
+  const find = async (full: string): Promise<string | null> =>
+    (await checkout.query('show-ref', '--verify', '--', full)) && (await commitOf(checkout.folder, full));
+  const branch = space === 'tags' || COMMIT_ID.test(ref) ? null : await find(`refs/remotes/origin/${name}`);
+  const tag = space === 'heads' || COMMIT_ID.test(ref) ? null : await find(`refs/tags/${name}`);
+  if (branch !== null && tag !== null && branch !== tag)
+    throw new Rejection('invalidRequest', `${ref} can mean refs/tags/${ref} or refs/heads/${ref}: write one of these`);
+  const found = branch ?? tag;
+  if (found === null && space !== undefined) throw new Rejection('notFound', `the ref ${ref} does not exist`);
+  return found ?? ref;
 }
 
 async function differenceToBase(

@@ -6,6 +6,7 @@ import type { DigestCache } from '../../../../node/client/digest-cache.ts';
 import { folderRepository } from '../../../../node/client/folder-repository.ts';
 import { askGit, git, parseRemote, type GitRemote } from '../../../../node/client/git.ts';
 import { UsageError } from '../../../../node/client/usage-error.ts';
+import { COMMIT_ID } from '../../rules/forges/repository.ts';
 import type { RepositoryFiles } from '../config/config.ts';
 import type { CheckoutContents } from './scratch.ts';
 import { GitSnapshot } from './snapshot.ts';
@@ -108,9 +109,8 @@ export class Checkout implements AsyncDisposable {
   async baseWith(ref: string): Promise<string | null> {
     const { folder, commit } = this;
     if (commit === null) return null;
-    const other =
-      (await commitOf(folder, `refs/remotes/origin/${ref.replace(/^refs\/heads\//, '')}`)) ??
-      (await commitOf(folder, ref));
+    const branch = `refs/remotes/origin/${ref.replace(/^refs\/heads\//, '')}`;
+    const other = (COMMIT_ID.test(ref) ? null : await commitOf(folder, branch)) ?? (await commitOf(folder, ref));
     return other && ((await this.query('merge-base', other, commit)) ?? other);
   }
 

@@ -8,7 +8,7 @@ import type { PlanRequest } from '../plan/plan.ts';
 import { variableOfSecret } from '../variables/private-variables.ts';
 import type { ProjectVariable, VariablesFile } from '../variables/project-variables.ts';
 import { withRegistry } from '../variables/registry-variables.ts';
-import { changesOf } from './changes.ts';
+import { changesOf, resolveAtForge } from './changes.ts';
 import { Checkout, CONFIG_FILE, findProject } from './checkout.ts';
 import { asksToSkip, eventVariables, describesEvent } from './event-variables.ts';
 import { findLocalChanges, type LocalChanges } from './local-changes.ts';
@@ -120,7 +120,7 @@ export async function openProject(settings: OpenProjectOptions, env: NodeJS.Proc
     changes: async (ref) =>
       ref === null
         ? (changes ??= changesOf(checkout, { event, described, paths: changed, warn }))
-        : (changed ?? checkout.changesSince(ref)),
+        : (changed ?? checkout.changesSince(settings.isPushed ? await resolveAtForge(checkout, ref) : ref)),
   };
   const hasPrivate = ofFiles.some((variable) => variable.private || withheld.includes(variable));
   const owned = cleanup.move();
