@@ -43,7 +43,8 @@ export const pushes: Table = {
       await gitea.close();
     }
     return [
-      [`a push to ${files} files until its job is submitted`, `${figures.format('submitted', 1)} s`, ''],
+      [`a push to ${files} files until Gitea has delivered it`, `${figures.format('delivered', 1)} s`, ''],
+      ['until its job is submitted', `${figures.format('submitted', 1)} s`, ''],
       ['until that job has started', `${figures.format('started', 1)} s`, '≤ 3 s'],
       [`${count} pushes in ${figures.format('burst')} s: green statuses`, figures.format('green'), `${count}`],
       ['the last push until all have their status', `${figures.format('last')} s`, ''],
@@ -60,6 +61,8 @@ interface Setting {
 interface ConnectedRepository {
   /** Changes one file, pushes it, and returns the commit. */
   push(branch: string): Promise<string>;
+  /** Returns when the cluster has got the first delivery of a commit. */
+  deliveryOf(commit: string): Promise<number>;
   /** Waits for the status of a commit, and returns its state. */
   verdictOf(commit: string): Promise<string>;
 }
@@ -82,7 +85,7 @@ async function connect({ gitea, client, folder }: Setting, name: string, files: 
   const token = await gitea.createToken(name);
   const settings = { job: { resources: { cpu: 0.1 } } };
   const body = { project: 'default', url: `${gitea.url}/${path}`, token, clusterUrl: client.url, settings };
-  await client.call('POST /v1/repositories', { body });
+  const { repository } = await client.call('POST /v1/repositories', { body });
   return {
     async push(branch) {
       await writeFile(join(copy, 'part0/file0'), `${performance.now()}\n`);
@@ -90,6 +93,10 @@ async function connect({ gitea, client, folder }: Setting, name: string, files: 
       const commit = await git('rev-parse', 'HEAD');
       await git('push', '--quiet', gitea.pushUrl(path), `HEAD:refs/heads/${branch}`);
       return commit;
+    },
+    async deliveryOf(commit) {
+      const { items } = await client.call('GET /v1/repositories/:id/events', { params: { id: repository.id } });
+      return Date.parse(items.findLast((event) => event.commit === commit)?.createdAt ?? '');
     },
     async verdictOf(commit) {
       const read = async () => {
@@ -111,6 +118,7 @@ async function measureSinglePushes(client: QuorateClient, repository: ConnectedR
     const [pipeline] = (await client.pipelines.list({ commit })).items;
     if (verdict !== 'success' || pipeline === undefined) throw new Error(`a commit has the status ${verdict}`);
     const [job] = (await client.pipelines.jobs(pipeline.id)).items;
+    figures.record('delivered', ((await repository.deliveryOf(commit)) - pushedAt) / 1000);
     figures.record('submitted', (Date.parse(job?.submittedAt ?? '') - pushedAt) / 1000);
     figures.record('started', (Date.parse(job?.startedAt ?? '') - pushedAt) / 1000);
   }
