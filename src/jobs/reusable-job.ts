@@ -3,7 +3,7 @@ import type { CacheSection } from '../access/cache-section.ts';
 import type { JobId } from '../base/ids.ts';
 import { LIMITS } from '../base/limits.ts';
 import { parseDuration } from '../base/units.ts';
-import { type AttemptEnd, type EndedAttempt, type FinalJob, isFinal, type Job, UNENFORCED_LIMITS } from './job.ts';
+import { type EndedAttempt, type FinalJob, isFinal, type Job, UNENFORCED_LIMITS } from './job.ts';
 import { wasCancelledBy } from './lifecycle.ts';
 import { ranOutOfMemory } from './more-memory.ts';
 import { type ResultKey, SYSTEM_LABEL } from './reuse.ts';
@@ -48,10 +48,10 @@ export function isWithinReusableJob({ spec, belowReusableJob }: Job): boolean {
 export function whyNotReusable(job: Job): 'tainted' | 'unsuccessful' | null {
   const { past, reuse, revivals = 0 } = job;
   if (revivals > 0 && past.length > (isFinal(job) ? 1 : 0)) return 'unsuccessful';
-  if (past.some(({ outcome }) => outcome === 'failed' || outcome === 'timedOut')) return 'unsuccessful';
+  if (past.some(hasFailed)) return 'unsuccessful';
   if (reuse?.kind === 'miss' && reuse.miss.cause === 'fresh' && reuse.miss.earlier !== undefined) return 'unsuccessful';
-  if (endedWithoutVerdict(job) || past.some(ranOutOfMemory)) return 'unsuccessful';
-  if (past.some(hasDoubtfulSuccess)) return 'tainted';
+  if (endedWithoutVerdict(job)) return 'unsuccessful';
+  if (past.some(lackedLimits)) return 'tainted';
   return reuse?.kind === 'miss' && reuse.isTainted === true ? 'tainted' : null;
 }
 
@@ -63,16 +63,21 @@ export function tainted<Marked extends Job>(job: Marked): Marked {
 }
 
 /**
- * Whether the end of a job taints its parent, which may go on without the result of a child that has not succeeded. A parent
- * that cancels its own child has decided that by itself.
+ * Whether the end of a job taints its parent. A child must succeed as a reusable job must, because its parent may go on
+ * without its result. A parent that cancels its own child has decided that by itself.
  */
 export function taintsParent(child: FinalJob, parent: JobId): boolean {
+  if (child.past.some((attempt) => hasFailed(attempt) || lackedLimits(attempt))) return true;
   return child.state !== 'succeeded' && !wasCancelledBy(child, jobPrincipalId(parent));
 }
 
-/** Whether an attempt has succeeded although it was killed in part for its memory, or ran without its limits. */
-export function hasDoubtfulSuccess(end: AttemptEnd | EndedAttempt): boolean {
-  return end.outcome === 'succeeded' && (ranOutOfMemory(end) || end.reason?.includes(UNENFORCED_LIMITS) === true);
+/** An attempt that has lost a process for lack of memory counts too, even if its command has not noticed that. */
+function hasFailed(attempt: EndedAttempt): boolean {
+  return attempt.outcome === 'failed' || attempt.outcome === 'timedOut' || ranOutOfMemory(attempt);
+}
+
+function lackedLimits({ reason }: EndedAttempt): boolean {
+  return reason?.includes(UNENFORCED_LIMITS) === true;
 }
 
 function endedWithoutVerdict({ state }: Job): boolean {

@@ -25,8 +25,11 @@ export async function compareProtection(
   )) {
     const parsed = parseRef(ref);
     if (parsed.kind === 'pullRequest') continue;
+    // GitHub answers with a redirect for the old name of a renamed branch.
     const isProtectedBranch =
-      parsed.kind === 'branch' && (await forges.clientOf(repository).isProtected(parsed.name, signal));
+      parsed.kind === 'branch' &&
+      current.has(ref) &&
+      (await forges.clientOf(repository).isProtected(parsed.name, signal));
     const isProtected = current.has(ref) && trustOfRef(parsed, settings, isProtectedBranch) === 'protected';
     if (pipelines.every(({ group }) => (group.trust === 'protected') === isProtected)) continue;
     const [result] = await replica.propose(SYSTEM, [{ kind: 'noteRefProtection', id, ref, isProtected }]);

@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import { Rejection } from '../../../src/base/errors.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import type { PipelineSettingsView } from '../api/pipeline-view.ts';
-import { MIRROR_FOLDER, type Preparation } from '../rules/forges/preparation.ts';
+import { constraintsOf, MIRROR_FOLDER, type Preparation } from '../rules/forges/preparation.ts';
 import { nameOfRepository, serverOfRepository } from '../rules/forges/repository.ts';
 import { Variables } from '../rules/job/variables.ts';
 import { formatProblem } from './config/problem.ts';
@@ -108,7 +108,8 @@ function projectOptions(preparation: Preparation, stored: PipelineSettingsView):
 }
 
 function jobSettingsOf({ project, trust, settings }: Preparation, { defaultImage }: PipelineSettingsView): JobSettings {
-  const ofFork = trust === 'fork' && ({ isolation: 'sandbox', access: 'own' } as const);
+  const ofFork =
+    trust === 'fork' && ({ isolation: 'sandbox', access: 'own', constraints: constraintsOf(settings, trust) } as const);
   return {
     template: { project, isolation: 'sandbox', ...settings.job, ...ofFork },
     images: settings.images ?? 'use',

@@ -6,6 +6,7 @@ import {
   submissionGrants,
 } from '../../../src/access/grants.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
+import { projectPart } from '../../../src/content/images/repository.ts';
 import type { Author } from '../../../src/jobs/group.ts';
 import type { RefTrust } from '../../../src/jobs/ref-trust.ts';
 import type { Caller } from '../../../src/state/index.ts';
@@ -24,6 +25,8 @@ export function authorOfPipeline(repository: Repository, owner: Owner, trust: Re
     secrets: [],
     access: 'own',
     ...(forkPool !== undefined && { pools: [forkPool] }),
+    // A machine contacts any host that the name of an image has.
+    ...(forkNetwork === 'none' && { images: grant.images ?? [`${projectPart(repository.project)}/*`, 'docker.io/*'] }),
   });
   return {
     scopes: [],

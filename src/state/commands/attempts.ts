@@ -24,12 +24,12 @@ import type {
   Usage,
 } from '../../jobs/job.ts';
 import { assignJob, endJob, handBackJob, startJob } from '../../jobs/lifecycle.ts';
-import { hasDoubtfulSuccess, systemAt } from '../../jobs/reusable-job.ts';
+import { systemAt } from '../../jobs/reusable-job.ts';
 import { POOL_LABEL } from '../../matching/worker.ts';
 import { isAttemptEnd, isOutputs, isPlacement } from '../admission/field-checks.ts';
 import { withNextMemory } from '../jobs/out-of-memory.ts';
 import { taintedIfOutdated } from '../jobs/result-keys.ts';
-import { accountForChild, taintAncestors } from '../jobs/reusable-parents.ts';
+import { accountForChild } from '../jobs/reusable-parents.ts';
 import { devicesFor } from '../placement/held-devices.ts';
 import { asHost, checkLoan, hostsOf } from '../placement/lending.ts';
 import { checkPlacement, checkSuccession, currentAllocation, refuseAtWorker } from '../placement/placement.ts';
@@ -144,7 +144,6 @@ export const ended = defineLogCommand({
     const next = endJob(job, report, changes.now, rules);
     const result = putStep(changes, job, isJob(next) && next !== job ? taintedIfOutdated(changes.state, next) : next);
     if (result.ok && next !== job) accountForChild(changes, job);
-    if (result.ok && job.belowReusableJob && hasDoubtfulSuccess(end)) taintAncestors(changes, job);
     if (result.ok) pauseIfMachineFailed(changes, job, report);
     return result;
   },

@@ -55,7 +55,7 @@ function withNeedsOf(parent: Job, { spec: { constraints, resources, isolation, i
 }
 
 /** Taints the unfinished ancestors of a job, because they may have used a result of it that cannot be trusted. */
-export function taintAncestors(changes: ChangeSet, job: Job): void {
+function taintAncestors(changes: ChangeSet, job: Job): void {
   const parent = parentOf(changes.state, job);
   if (parent === undefined) return;
   const marked = tainted(parent);

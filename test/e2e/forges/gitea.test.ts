@@ -279,6 +279,7 @@ describe('a repository of Gitea', { ...needs('gitea', 'sandboxes'), timeout: 240
       'test "$CI_MERGE_REQUEST_PROJECT_ID" -eq "$CI_PROJECT_ID"',
       'test "$CI_MERGE_REQUEST_SOURCE_PROJECT_ID" -ne "$CI_PROJECT_ID"',
       'test -z "$(tail -n +2 /proc/net/route)"',
+      '(quorate run --cpu 0 --image registry.invalid/app -- true 2>&1 || true) | grep "may be used here"',
       'if quorate run --cpu 0 --secret OTHER -- true; then exit 1; fi',
     ];
     const config = JSON.stringify({ check: { ...CHECK, script, cache: { paths: ['result'] } } });

@@ -7,7 +7,8 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import { shorten } from '../../../../src/base/text.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { requireOfWorkers } from '../../../../src/jobs/worker-level.ts';
-import { formatConstraint } from '../../../../src/resources/constraint.ts';
+import { POOL_LABEL } from '../../../../src/matching/worker.ts';
+import { formatConstraint, parseConstraint } from '../../../../src/resources/constraint.ts';
 import type { VariableValues } from '../job/variables.ts';
 import { nameOfRepository, type ParsedRef, type Repository, type RepositorySettings } from './repository.ts';
 
@@ -48,13 +49,20 @@ export function trustOfRef(
   return isProtected ? 'protected' : 'unprotected';
 }
 
+/** Returns the constraints of a repository's jobs. The pool for forks replaces those on pools, which may exclude it. */
+export function constraintsOf({ job, forkPool }: RepositorySettings, trust: RefTrust): readonly string[] {
+  const { constraints = [] } = job ?? {};
+  if (trust !== 'fork' || forkPool === undefined) return constraints;
+  return constraints.filter((text) => parseConstraint(text).label !== POOL_LABEL);
+}
+
 /**
  * Builds the spec of the job. It runs no code of the repository, so it may use a protected cache for any branch. The
  * objects of a fork stay out of that cache, and on the machines for forks.
  */
 export function preparationSpec({ id, project, url, settings }: Repository, preparation: Preparation): JobSpec {
   const { queue, isolation = 'sandbox' } = settings.job ?? {};
-  const constraints = [...(settings.job?.constraints ?? []), requireOfWorkers('repositories')];
+  const constraints = [...constraintsOf(settings, preparation.trust), requireOfWorkers('repositories')];
   const common: JobSpec = {
     command: ['quorate', 'repo', 'prepare'],
     name: shorten(`prepare ${nameOfRepository({ url })}, ${describeRef(preparation.ref)}`),
@@ -78,7 +86,7 @@ export function preparationSpec({ id, project, url, settings }: Repository, prep
   if (preparation.trust === 'fork') {
     const { forkPool, forkNetwork = 'outgoing' } = settings;
     const inPool =
-      forkPool === undefined ? [] : [formatConstraint({ label: 'pool', operator: 'in', values: [forkPool] })];
+      forkPool === undefined ? [] : [formatConstraint({ label: POOL_LABEL, operator: 'in', values: [forkPool] })];
     return {
       ...common,
       isolation: 'sandbox',

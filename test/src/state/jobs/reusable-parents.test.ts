@@ -4,7 +4,7 @@ import { whyNotReusable } from '../../../../src/jobs/reusable-job.ts';
 import { SYSTEM_LABEL } from '../../../../src/jobs/reuse.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { LATEST_LEVEL } from '../../../../src/state/tables/cluster-level.ts';
-import { assign, I1, jobId, R1, R2, register, submit, TestReplica } from '../../builders.ts';
+import { assign, ended, FAILED, I1, jobId, R1, R2, register, submit, TestReplica } from '../../builders.ts';
 import { NO_FACTS, resultKey } from '../../reuse-builders.ts';
 
 const TAG = 'team/app:1';
@@ -69,6 +69,13 @@ it.each([
   const cancel = { kind: 'cancel', job: jobId(3), mode: 'any' } as const;
   expect(who === 'the job' ? replica.propose(asParent, [cancel]) : replica.local(cancel)).toMatchObject([{ ok: true }]);
   expect(whyNotReusable(replica.job(1))).toBe(expected);
+});
+
+it('a child that succeeds after a failed attempt taints a job', () => {
+  const { replica } = family({}, { retry: { max: 1, on: ['failed'], backoff: { initial: '0s' } } });
+  replica.system(ended(2, 1, FAILED), assign(2, 2, R2), ended(2, 2));
+  expect(replica.job(2).state).toBe('succeeded');
+  expect(whyNotReusable(replica.job(1))).toBe('tainted');
 });
 
 it('a grandchild taints a job', () => {
