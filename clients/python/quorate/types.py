@@ -591,7 +591,7 @@ class ReuseOutcome(_ReuseOutcome, total=False):
     savedMs: float
     """For a hit, how long the equal job ran."""
     cause: Literal["new", "changed", "fresh", "tooOld", "unsuccessful", "replaced", "tainted", "evicted", "otherSystem", "otherLimits", "unfinished", "noKey"]
-    """Why a miss runs. `new`: no earlier job is known. `changed`: see `changes`. `fresh`: it asked to run. `noKey`: see `detail`. The other causes concern the equal job: it is `tooOld`, was `unsuccessful` in an attempt, is `tainted` by something outside its key, had its outputs or log `evicted`, ran on an `otherSystem`, started children with a token that has `otherLimits`, or is `unfinished`."""
+    """Why a miss runs. `new`: no earlier job is known. `changed`: see `changes`. `fresh`: it asked to run. `noKey`: see `detail`. The other causes concern the equal job: it is `tooOld`, was `unsuccessful` in an attempt, is `tainted` by something outside its key, had its outputs or log `evicted`, ran on an `otherSystem`, had a token with `otherLimits`, or is `unfinished`."""
     changes: list[ChangedInput]
     """The first differences to the earlier job."""
     hasMoreChanges: Literal[True]

@@ -1,8 +1,8 @@
 import { SYSTEM } from '../../../src/access/auth.ts';
+import type { ListedRefs } from '../rules/forges/list-refs.ts';
 import { trustOfRef } from '../rules/forges/preparation.ts';
 import { parseRef, type Repository } from '../rules/forges/repository.ts';
 import { pipelinesOfProtectedRefs } from '../state/repository-events.ts';
-import type { Refs } from './compare-refs.ts';
 import type { ForgeContext } from './forge-context.ts';
 import { OutsideFailure } from './outside-requests.ts';
 
@@ -14,7 +14,7 @@ import { OutsideFailure } from './outside-requests.ts';
 export async function compareProtection(
   context: ForgeContext,
   repository: Repository,
-  current: Refs,
+  current: ListedRefs['commits'],
   signal: AbortSignal,
 ): Promise<void> {
   const { replica, forges } = context;

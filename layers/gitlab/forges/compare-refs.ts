@@ -3,6 +3,7 @@ import { SYSTEM } from '../../../src/access/auth.ts';
 import { formatCount } from '../../../src/api/wording/format.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { ClusterState, Command } from '../../../src/state/index.ts';
+import type { ListedRefs } from '../rules/forges/list-refs.ts';
 import {
   hasMoved,
   headKey,
@@ -20,6 +21,8 @@ import { positionOfPullRequest } from './look-at-ref.ts';
 import { OutsideFailure } from './outside-requests.ts';
 
 export type Refs = ReadonlyMap<string, RefPosition>;
+
+export const BRANCHES_AND_TAGS = ['refs/heads/', 'refs/tags/'];
 
 /** The events that one comparison makes, so that deliveries still have room. The next comparison finds the others. */
 const EVENTS_AT_ONCE = LIMITS.repositoryBacklog / 2;
@@ -90,12 +93,21 @@ async function skipImportedTags(context: ForgeContext, repository: Repository, c
   if (ignored !== null) await propose(context, [{ ...POLLED, id, event: newId(), ref: null, ignored }]);
 }
 
+/** @throws OutsideFailure */
+export async function readRefs(forge: ForgeClient, signal: AbortSignal): Promise<Refs> {
+  const { commits } = await forge.listRefs(BRANCHES_AND_TAGS, signal);
+  return await withPullRequests(forge, commits, signal);
+}
+
 /**
- * Returns the open pull requests, and then the branches and tags. A push must find the pull requests of its branch.
+ * Returns the open pull requests, and then these branches and tags. A push must find the pull requests of its branch.
  * @throws OutsideFailure
  */
-export async function readRefs(forge: ForgeClient, signal: AbortSignal): Promise<Refs> {
-  const { commits } = await forge.listRefs(['refs/heads/', 'refs/tags/'], signal);
+export async function withPullRequests(
+  forge: ForgeClient,
+  commits: ListedRefs['commits'],
+  signal: AbortSignal,
+): Promise<Refs> {
   const requests = await readPullRequests(forge, signal);
   const refs = new Map<string, RefPosition>();
   for (const request of requests) {

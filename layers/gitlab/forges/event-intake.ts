@@ -27,7 +27,7 @@ import type { EventStep } from '../state/event-commands.ts';
 import { findUntestedRefs, isSourceOfRequest, lacksEvent } from '../state/repository-events.ts';
 import { GitlabTables } from '../state/tables.ts';
 import { compareProtection } from './compare-protection.ts';
-import { compareRefs, isChangedTag, readRefs, whyTagsAreSkipped } from './compare-refs.ts';
+import { BRANCHES_AND_TAGS, compareRefs, isChangedTag, whyTagsAreSkipped, withPullRequests } from './compare-refs.ts';
 import { FORGE_TIMES, type ForgeContext } from './forge-context.ts';
 import { lookAtRef, type SeenRef } from './look-at-ref.ts';
 import { OutsideFailure } from './outside-requests.ts';
@@ -72,9 +72,11 @@ export class EventIntake {
       try {
         if (received !== undefined) await this.#examine(repository, received, signal);
         else {
-          const refs = await readRefs(forges.clientOf(repository), signal);
-          await compareProtection(this.#context, repository, refs, signal);
-          await compareRefs(this.#context, repository, refs);
+          const forge = forges.clientOf(repository);
+          const { commits } = await forge.listRefs(BRANCHES_AND_TAGS, signal);
+          // Trust is withdrawn even if the pull requests cannot be read.
+          await compareProtection(this.#context, repository, commits, signal);
+          await compareRefs(this.#context, repository, await withPullRequests(forge, commits, signal));
           this.#pollAt = monotonicNow() + FORGE_TIMES.pollMs;
         }
         this.#pause.reset();

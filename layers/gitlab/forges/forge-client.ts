@@ -7,7 +7,7 @@ import type { CommitStatus, ShownStatus } from '../rules/forges/commit-statuses.
 import { type PullRequest, pullRequestSchema } from '../rules/forges/pull-request.ts';
 import { type ListedRefs, listRefsRequest, parseListedRefs } from '../rules/forges/list-refs.ts';
 import { nameOfRepository, type RepositoryAddress, serverOfRepository } from '../rules/forges/repository.ts';
-import { OutsideFailure, OutsideRequests } from './outside-requests.ts';
+import { AnswerTooLarge, OutsideFailure, OutsideRequests } from './outside-requests.ts';
 
 /** The largest page that Gitea serves by default. */
 const PAGE_SIZE = 50;
@@ -17,6 +17,7 @@ const repositorySchema = z.object({
   id: z.number(),
   html_url: z.string(),
   default_branch: z.string(),
+  object_format_name: z.string().nullish(),
   permissions: z.object({ push: z.boolean().nullish() }).nullish(),
 });
 const hooksSchema = z.array(z.object({ id: z.number(), config: z.object({ url: z.string().nullish() }) }));
@@ -56,20 +57,26 @@ export class ForgeClient {
   }
 
   /** Checks that the name still stands for the repository that was connected. After a rename, anyone can take it. */
-  async expectSameRepository(signal: AbortSignal): Promise<void> {
+  async expectSameRepository(signal: AbortSignal): Promise<RepositoryFacts> {
     const { ownId } = this.#address;
-    if (ownId === undefined || String((await this.describe(signal)).id) === ownId) return;
+    const facts = await this.describe(signal);
+    if (ownId === undefined || String(facts.id) === ownId) return facts;
     throw new OutsideFailure('another repository has taken its name: connect it again under its present name');
   }
 
   /** Returns the refs whose names begin with one of the prefixes. */
   async listRefs(prefixes: readonly string[], signal: AbortSignal): Promise<ListedRefs> {
+    const { object_format_name: format } = await this.expectSameRepository(signal);
     const headers = { 'content-type': 'application/x-git-upload-pack-request', 'git-protocol': 'version=2' };
-    const request = { method: 'POST', headers, body: listRefsRequest(prefixes), signal } as const;
+    const request = {
+      method: 'POST',
+      headers,
+      body: listRefsRequest(prefixes, format === 'sha256' ? format : 'sha1'),
+      signal,
+    } as const;
     const body = await this.#requests.call(this.#gitUrl('git-upload-pack'), this.#forGit(request));
     const refs = parseListedRefs(body);
     if (refs === null) throw new OutsideFailure('the answer of the forge is no list of refs in version 2 of git');
-    await this.expectSameRepository(signal);
     return refs;
   }
 
@@ -168,15 +175,28 @@ function apiUrlOf({ forge, url }: RepositoryAddress): string {
   return server === 'https://github.com' ? 'https://api.github.com' : `${server}/api/v3`;
 }
 
-/** Reads the pages of a list. GitHub has their size in `per_page`, and Gitea in `limit`. */
+/** Reads the pages of a list. An item that is too large is left out, because any reader of a repository can write one. */
 async function readPages<Item>(read: (query: string) => Promise<readonly Item[]>): Promise<readonly Item[]> {
+  // GitHub has the size of a page in `per_page`, and Gitea in `limit`.
+  const readPage = (size: number, page: number): Promise<readonly Item[] | null> =>
+    read(`per_page=${size}&limit=${size}&page=${page}`).catch(nullIfTooLarge);
   const all: Item[] = [];
   for (let page = 1; page <= PAGES_MAX; page += 1) {
-    const items = await read(`per_page=${PAGE_SIZE}&limit=${PAGE_SIZE}&page=${page}`);
-    all.push(...items);
-    if (items.length < PAGE_SIZE) break;
+    const items = await readPage(PAGE_SIZE, page);
+    all.push(...(items ?? []));
+    if (items !== null && items.length < PAGE_SIZE) break;
+    for (let at = 1; items === null && at <= PAGE_SIZE; at += 1) {
+      const single = await readPage(1, (page - 1) * PAGE_SIZE + at);
+      if (single?.length === 0) return all;
+      all.push(...(single ?? []));
+    }
   }
   return all;
+}
+
+function nullIfTooLarge(error: unknown): null {
+  if (error instanceof AnswerTooLarge) return null;
+  throw error;
 }
 
 function nullIfMissing(error: unknown): null {

@@ -25,6 +25,9 @@ export class OutsideFailure extends Error {
   }
 }
 
+/** An answer has more than `forgeAnswerBytes`. */
+export class AnswerTooLarge extends OutsideFailure {}
+
 /** Sends requests to hosts that an administrator has allowed. No redirect is followed, so no other host is contacted. */
 export class OutsideRequests {
   readonly #http: HttpClient;
@@ -44,7 +47,7 @@ export class OutsideRequests {
       signal: AbortSignal.any([request.signal, AbortSignal.timeout(CALL_MS)]),
     });
     if (answer.status < 200 || answer.status >= 300) throw failureOf(answer);
-    return await answer.bytes(LIMITS.forgeAnswerBytes).catch(throwOutsideFailure);
+    return await readBody(answer).catch(throwOutsideFailure);
   }
 
   /**
@@ -71,6 +74,18 @@ export function failureOf(answer: HttpAnswer): OutsideFailure {
   );
 }
 
+async function readBody(answer: HttpAnswer): Promise<Buffer> {
+  const pieces: Uint8Array[] = [];
+  let size = 0;
+  for await (const piece of answer.body(Infinity)) {
+    size += piece.length;
+    if (size > LIMITS.forgeAnswerBytes)
+      throw new AnswerTooLarge(`an answer has more than ${LIMITS.forgeAnswerBytes} bytes (forgeAnswerBytes)`);
+    pieces.push(piece);
+  }
+  return Buffer.concat(pieces);
+}
+
 function throwOutsideFailure(error: unknown): never {
-  throw new OutsideFailure(errorMessage(error));
+  throw error instanceof OutsideFailure ? error : new OutsideFailure(errorMessage(error));
 }

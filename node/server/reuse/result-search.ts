@@ -1,4 +1,4 @@
-import { canonicalJson } from '../../../src/base/canonical-json.ts';
+import { areLimitsWithin } from '../../../src/access/grants.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
@@ -99,9 +99,7 @@ export class ResultSearch {
     if (earlier.state !== 'succeeded' || attempt === undefined) return 'unsuccessful';
     if (this.#dependencies.now() - earlier.finalAt > maxAgeMsOf(job.spec)) return 'tooOld';
     const children = childrenOf(job, earlier);
-    // Other limits might refuse the children.
-    if (children.length > 0 && canonicalJson(job.limits ?? null) !== canonicalJson(earlier.limits ?? null))
-      return 'otherLimits';
+    if (!admitsSameChildren(job, earlier, children.length > 0)) return 'otherLimits';
     for (const one of [job, ...children]) await this.#untilSystemsAreKnown(one, attempt.system);
     const isSame = [job, ...children].every((one) => this.#couldRunOn(one, attempt.system));
     if (!isSame || !children.every(({ plan }) => this.#hasMachineFor(plan))) return 'otherSystem';
@@ -187,6 +185,16 @@ export class ResultSearch {
       throw error;
     }
   }
+}
+
+/**
+ * Whether the limits of a job's token give the same answers to its children as those of an earlier job did. A refusal leaves
+ * no record, so wider limits never do.
+ */
+function admitsSameChildren(job: Job, earlier: Job, hasChildren: boolean): boolean {
+  const isWithin = ({ limits: wide }: Job, { limits: narrow }: Job): boolean =>
+    wide === undefined || (narrow !== undefined && areLimitsWithin(wide, narrow));
+  return isWithin(earlier, job) && (!hasChildren || isWithin(job, earlier));
 }
 
 /** Returns the children that a job would start, as far as their machines are concerned. */

@@ -15,7 +15,7 @@ export const reuseView = z
     cause: z
       .exactOptional(z.enum(MISS_CAUSES))
       .describe(
-        'Why a miss runs. `new`: no earlier job is known. `changed`: see `changes`. `fresh`: it asked to run. `noKey`: see `detail`. The other causes concern the equal job: it is `tooOld`, was `unsuccessful` in an attempt, is `tainted` by something outside its key, had its outputs or log `evicted`, ran on an `otherSystem`, started children with a token that has `otherLimits`, or is `unfinished`.',
+        'Why a miss runs. `new`: no earlier job is known. `changed`: see `changes`. `fresh`: it asked to run. `noKey`: see `detail`. The other causes concern the equal job: it is `tooOld`, was `unsuccessful` in an attempt, is `tainted` by something outside its key, had its outputs or log `evicted`, ran on an `otherSystem`, had a token with `otherLimits`, or is `unfinished`.',
       ),
     changes: z
       .exactOptional(z.array(z.object({ kind: z.enum(KEY_PART_KINDS), name: z.string() })))

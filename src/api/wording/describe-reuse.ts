@@ -39,7 +39,7 @@ function describeMiss({ cause = 'new', job, changes = [], hasMoreChanges, detail
     tainted: `the equal job ${job} ran without its limits, had a user's connection or a child that failed or was outside its key, or its secrets, inputs, limits or machine changed while it ran`,
     evicted: `the outputs or the log of the equal job ${job} are gone`,
     otherSystem: `no machine has the system on which the equal job ${job} ran`,
-    otherLimits: `the equal job ${job} has started children, and its token had other limits`,
+    otherLimits: `the token of the equal job ${job} had other limits`,
     unfinished: `the equal job ${job} has not ended`,
     noKey: detail,
   }[cause];

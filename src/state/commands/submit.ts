@@ -37,7 +37,7 @@ import {
   repeatedLine,
   repeatedRequest,
 } from '../jobs/idempotency.ts';
-import { accountForChild, withImagesOfParent } from '../jobs/reusable-parents.ts';
+import { accountForChild, accountForStranger, withImagesOfParent } from '../jobs/reusable-parents.ts';
 import { devicesFor } from '../placement/held-devices.ts';
 import { checkPlacement, nothingWaitsAhead } from '../placement/placement.ts';
 import type { ChangeSet, CommandResult } from '../tables/change-set.ts';
@@ -130,6 +130,7 @@ export function submitAs(changes: ChangeSet, command: SubmitCommand, by: Caller,
   const admitted = placeAtOnce(changes, changes.admit(null, job), command.placement);
   changes.putJob(null, admitted);
   accountForChild(changes, admitted);
+  accountForStranger(changes, admitted);
   return { ok: true, job: id };
 }
 

@@ -1,7 +1,8 @@
+import { jobOfPrincipal, jobPrincipalId } from '../../access/auth.ts';
 import { canonicalJson } from '../../base/canonical-json.ts';
 import { imagesOf, withImageNames } from '../../jobs/isolation.ts';
 import type { Job, LiveJob } from '../../jobs/job.ts';
-import { platformIn, resultKeyOf, systemAt, tainted } from '../../jobs/reusable-job.ts';
+import { isWithinReusableJob, platformIn, resultKeyOf, systemAt, tainted } from '../../jobs/reusable-job.ts';
 import type { ChildNeeds } from '../../jobs/reuse.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
@@ -32,7 +33,7 @@ export function accountForChild(changes: ChangeSet, child: Job): void {
   if (parent === undefined) return;
   const noted = coversChild(changes.state, parent, child) ? withNeedsOf(parent, child) : tainted(parent);
   if (noted !== parent) changes.putJob(parent, { ...noted, index: changes.now.index });
-  taintAncestors(changes, parent);
+  taintWithAncestors(changes, parentOf(changes.state, parent));
 }
 
 function withNeedsOf(parent: Job, { spec: { constraints, resources, isolation, image, services } }: Job): Job {
@@ -54,13 +55,23 @@ function withNeedsOf(parent: Job, { spec: { constraints, resources, isolation, i
     : tainted(parent);
 }
 
-/** Taints the unfinished ancestors of a job, because they may have used a result of it that cannot be trusted. */
-function taintAncestors(changes: ChangeSet, job: Job): void {
-  const parent = parentOf(changes.state, job);
-  if (parent === undefined) return;
-  const marked = tainted(parent);
-  if (marked !== parent) changes.putJob(parent, { ...marked, index: changes.now.index });
-  taintAncestors(changes, parent);
+/** Taints a job that can read a new one which it has not submitted, because that is its child or in one of its groups. */
+export function accountForStranger(changes: ChangeSet, { plan, submittedBy }: Job): void {
+  const { jobs, groups } = changes.state;
+  const creator = plan.group === null ? null : jobOfPrincipal(groups.get(plan.group)?.createdBy ?? '');
+  for (const id of [plan.parent, creator]) {
+    const reader = id === null ? undefined : jobs.get(id);
+    if (reader !== undefined && isWithinReusableJob(reader) && submittedBy !== jobPrincipalId(reader.id))
+      taintWithAncestors(changes, reader);
+  }
+}
+
+/** Taints a job and its unfinished ancestors, because they may have used its result. */
+function taintWithAncestors(changes: ChangeSet, job: Job | undefined): void {
+  if (job === undefined) return;
+  const marked = tainted(job);
+  if (marked !== job) changes.putJob(job, { ...marked, index: changes.now.index });
+  taintWithAncestors(changes, parentOf(changes.state, job));
 }
 
 function parentOf({ jobs }: ClusterState, { plan }: Job): Job | undefined {

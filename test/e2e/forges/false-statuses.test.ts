@@ -139,6 +139,23 @@ describe(
       expect(await verdictWith('v1')).toBe('error');
     });
 
+    it('runs its pull request although another one is too large to be read', async () => {
+      const repo = await connectNew(cluster(), gitea, 'verbose', {
+        review: { script: 'false', only: ['merge_requests'] },
+      });
+      await repo.quorate(['repo', 'disconnect', repo.name, '--force', '--json']);
+      for (const [head, body] of Object.entries({ small: '', large: '<'.repeat(3_000_000) })) {
+        repo.push(head, { head });
+        await waitUntil('the request', () =>
+          gitea.ask(`POST /repos/${repo.name}/pulls`, { head, base: 'main', title: head, body }),
+        );
+      }
+      expect((await repo.connect(await gitea.createToken('patient'))).code).toBe(0);
+      const [hook] = await gitea.ask(`GET /repos/${repo.name}/hooks`);
+      await gitea.ask(`DELETE /repos/${repo.name}/hooks/${hook.id}`);
+      expect(await repo.verdictOf(repo.push('small', { head: 'again' }))).toBe('failure');
+    });
+
     it('releases no imported or rewritten tag, although each has a delivery', async () => {
       const repo = await connectNew(cluster(), gitea, 'imported', { check: CHECK });
       const tags = Array.from({ length: LIMITS.forgeNewTags + 1 }, (_, at) => `HEAD:refs/tags/v${at}`);

@@ -358,7 +358,7 @@ describe('a repository of Gitea', { ...needs('gitea', 'sandboxes'), timeout: 240
     const signed = `${headers['webhook-id']}.${headers['webhook-timestamp']}.${body}`;
     expect(headers['webhook-signature']).toBe(`v1,${createHmac('sha256', key).update(signed).digest('base64')}`);
 
-    const mistyped = { '.gitmodules': files['.gitmodules'].replace('../lib', '../mistyped') };
+    const mistyped = { '.gitmodules': files['.gitmodules'].replace('../lib', '../dev/lib') };
     expect(await repo.verdictOf(repo.push('work', mistyped))).toBe('failure');
   });
 

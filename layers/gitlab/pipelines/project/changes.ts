@@ -62,7 +62,8 @@ export async function changesOf(checkout: Checkout, request: ChangesRequest): Pr
  * Any writer may be able to push a branch with the name of a tag, or the other way round, so neither replaces the other.
  * @throws Rejection
  */
-export async function resolveAtForge(checkout: Checkout, ref: string): Promise<string> {
+export async function resolveAtForge(checkout: Checkout, written: string, event: VariableValues): Promise<string> {
+  const ref = written === 'HEAD' ? `refs/heads/${event['CI_DEFAULT_BRANCH']}` : written;
   const [, space, name = ref] = /^refs\/(heads|tags)\/(.+)$/.exec(ref) ?? [];
   const find = async (full: string): Promise<string | null> =>
     (await checkout.query('show-ref', '--verify', '--', full)) && (await commitOf(checkout.folder, full));

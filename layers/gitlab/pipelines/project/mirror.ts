@@ -139,8 +139,11 @@ async function fetchSubmodules(parent: Source, readable: readonly string[]): Pro
   for (const { path, commit } of await snapshot.gitlinks()) {
     const name = submoduleName(settings, path);
     if (name === null || posix.isAbsolute(name) || settings.get(`submodule.${name}.update`) === 'none') continue;
-    const address = webAddressOf(settings.get(`submodule.${name}.url`) ?? '', parent.url);
-    const connected = readable.find((url) => isSameRepository(url, address));
+    const written = settings.get(`submodule.${name}.url`) ?? '';
+    const address = webAddressOf(written, parent.url);
+    const connected = readable.find((url) =>
+      isSameRepository(url, address, /^(?:\.\.?\/|https?:)/.test(written) ? 'web' : 'ssh'),
+    );
     const source = { folder: join(parent.folder, 'modules', name), url: connected ?? address, commit };
     try {
       // Objects from another address must not hide that this one is wrong.
@@ -167,9 +170,13 @@ function webAddressOf(written: string, parent: string): string {
   return remote === null ? written : `${remote.web}/${remote.path}`;
 }
 
-/** Ports and prefixes are ignored, because a URL for SSH has others. */
-function isSameRepository(url: string, address: string): boolean {
-  const keyOf = (text: string): string =>
-    `${URL.parse(text)?.hostname}/${nameOfRepository({ url: text })}`.toLowerCase();
-  return keyOf(url) === keyOf(address);
+/**
+ * Ports and schemes are ignored, because a forge may have several.
+ * @param form how the address was written. One for SSH lacks the path below which the forge serves its web pages
+ */
+function isSameRepository(url: string, address: string, form: 'web' | 'ssh'): boolean {
+  const { hostname, pathname } = new URL(url);
+  const expected = `${hostname}${form === 'web' ? pathname : `/${nameOfRepository({ url })}`}`;
+  const given = URL.parse(address);
+  return given !== null && `${given.hostname}${given.pathname}`.toLowerCase() === expected.toLowerCase();
 }

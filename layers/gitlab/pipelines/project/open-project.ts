@@ -120,7 +120,7 @@ export async function openProject(settings: OpenProjectOptions, env: NodeJS.Proc
     changes: async (ref) =>
       ref === null
         ? (changes ??= changesOf(checkout, { event, described, paths: changed, warn }))
-        : (changed ?? checkout.changesSince(settings.isPushed ? await resolveAtForge(checkout, ref) : ref)),
+        : (changed ?? checkout.changesSince(settings.isPushed ? await resolveAtForge(checkout, ref, event) : ref)),
   };
   const hasPrivate = ofFiles.some((variable) => variable.private || withheld.includes(variable));
   const owned = cleanup.move();

@@ -15,12 +15,14 @@ const LENGTH_DIGITS = 4;
 const END = '0000';
 const DELIMITER = '0001';
 
-export function listRefsRequest(prefixes: readonly string[]): Uint8Array {
+export function listRefsRequest(prefixes: readonly string[], format: 'sha1' | 'sha256'): Uint8Array {
   const encoder = new TextEncoder();
   const packet = (line: string): string =>
     `${(encoder.encode(line).length + LENGTH_DIGITS + 1).toString(16).padStart(LENGTH_DIGITS, '0')}${line}\n`;
   const options = ['peel', 'symrefs', ...prefixes.map((prefix) => `ref-prefix ${prefix}`)];
-  return encoder.encode([packet('command=ls-refs'), DELIMITER, ...options.map(packet), END].join(''));
+  // An older git does not know the capability.
+  const command = ['command=ls-refs', ...(format === 'sha1' ? [] : [`object-format=${format}`])];
+  return encoder.encode([...command.map(packet), DELIMITER, ...options.map(packet), END].join(''));
 }
 
 /** Returns null unless the answer is a complete list. Refs whose names the cluster cannot store are left out. */

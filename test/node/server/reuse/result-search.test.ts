@@ -8,6 +8,7 @@ import { resultKey, sourceAttempt } from '../../../src/reuse-builders.ts';
 it.each([
   ['ready', 'small', undefined, { kind: 'hit' }],
   ['ready', 'small', { priority: 5 }, { kind: 'miss', miss: { cause: 'otherLimits' } }],
+  ['ready', null, { priority: 5 }, { kind: 'miss', miss: { cause: 'otherLimits' } }],
   ['ready', 'big', undefined, { kind: 'miss', miss: { cause: 'otherSystem' } }],
   ['ready', 'missing', undefined, { kind: 'miss', miss: { cause: 'otherSystem' } }],
   ['draining', 'small', undefined, { kind: 'miss', miss: { cause: 'otherSystem' } }],
@@ -23,7 +24,12 @@ it.each([
 
     const key = resultKey();
     const attempt = { ...sourceAttempt(), system: 'linux/amd64', silent: true };
-    const reuse = { kind: 'miss', miss: { cause: 'new' }, key, children: [{ constraints: [`role == ${role}`] }] };
+    const reuse = {
+      kind: 'miss',
+      miss: { cause: 'new' },
+      key,
+      children: role === null ? [] : [{ constraints: [`role == ${role}`] }],
+    };
     const earlier = {
       ...replica.job(1),
       state: 'succeeded',

@@ -4,7 +4,20 @@ import { whyNotReusable } from '../../../../src/jobs/reusable-job.ts';
 import { SYSTEM_LABEL } from '../../../../src/jobs/reuse.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { LATEST_LEVEL } from '../../../../src/state/tables/cluster-level.ts';
-import { assign, ended, FAILED, I1, jobId, R1, R2, register, submit, TestReplica } from '../../builders.ts';
+import {
+  assign,
+  createGroup,
+  ended,
+  FAILED,
+  groupId,
+  I1,
+  jobId,
+  R1,
+  R2,
+  register,
+  submit,
+  TestReplica,
+} from '../../builders.ts';
 import { NO_FACTS, resultKey } from '../../reuse-builders.ts';
 
 const TAG = 'team/app:1';
@@ -75,6 +88,19 @@ it('a child that succeeds after a failed attempt taints a job', () => {
   const { replica } = family({}, { retry: { max: 1, on: ['failed'], backoff: { initial: '0s' } } });
   replica.system(ended(2, 1, FAILED), assign(2, 2, R2), ended(2, 2));
   expect(replica.job(2).state).toBe('succeeded');
+  expect(whyNotReusable(replica.job(1))).toBe('tainted');
+});
+
+it.each([
+  ['as its child', { parent: jobId(1) }],
+  ['to its group', { group: groupId(1) }],
+])('a job that a user submits %s taints a job', (_, spec) => {
+  const { replica } = family({}, {});
+  const asParent = jobPrincipal({ id: jobId(1), attempt: 1 });
+  const own = submit(3, { spec: { parent: jobId(1), group: groupId(1) } });
+  expect(replica.propose(asParent, [createGroup(1), own])).toMatchObject([{ ok: true }, { ok: true }]);
+  expect(whyNotReusable(replica.job(1))).toBeNull();
+  expect(replica.local(submit(4, { spec }))).toMatchObject([{ ok: true }]);
   expect(whyNotReusable(replica.job(1))).toBe('tainted');
 });
 
