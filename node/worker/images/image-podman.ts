@@ -70,7 +70,8 @@ export async function openPodman(options: EngineOptions): Promise<ImageEngine> {
       return imageFrom({ ...found, Config: { ...(await unreportedFields(roots, found.Id)), ...found.Config } }, layers);
     },
     async pull(name, { credentials, signal }) {
-      const full = nameInRegistry(name);
+      // With `docker://`, podman refuses a tag beside a digest.
+      const full = nameInRegistry(name).replace(/:[^:/@]+@/, '@');
       const pull = (more: readonly string[]) =>
         leftoverLayers.runPull(() =>
           callOwn(['pull', '--quiet', ...more, `docker://${full}`], { signal, timeoutMs: PULL_TIMEOUT_MS }),
