@@ -101,3 +101,9 @@ export type JobReuse =
       /** The distinct needs of its children. A hit needs a machine with the job's system for each. */
       readonly children?: readonly ChildNeeds[];
     };
+
+/**
+ * The label of the jobs that `quorate test` starts below a job that asks for reuse. Any other child taints that job, because
+ * its script may go on whatever becomes of the child. A test run fails unless all its tests have run.
+ */
+export const TEST_JOB_LABEL = 'quorate.test-job';

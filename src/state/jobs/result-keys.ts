@@ -28,10 +28,15 @@ export function isKeyCurrent(state: ClusterState, job: Job, { readAt, secretsVer
   return wasRetried !== true && secretsVersionOf(state, job) === secretsVersion;
 }
 
-/** Taints a job whose attempt ends, if that attempt may have seen something that its key does not cover. */
+/**
+ * Taints a job whose attempt ends, if that attempt may have seen something that its key does not cover. A child that has not
+ * ended counts too, because its end could no longer taint the job.
+ */
 export function taintedIfOutdated<Marked extends Job>(state: ClusterState, job: Marked): Marked {
   const key = resultKeyOf(job);
-  return key === undefined || (isKeyCurrent(state, job, key) && !hasSystemChanged(state, job)) ? job : tainted(job);
+  if (key === undefined) return job;
+  const isCovered = isKeyCurrent(state, job, key) && !hasSystemChanged(state, job);
+  return isCovered && state.relations.countChildrenOf(job.id) === 0 ? job : tainted(job);
 }
 
 /**

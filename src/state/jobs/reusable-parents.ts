@@ -3,14 +3,14 @@ import { canonicalJson } from '../../base/canonical-json.ts';
 import { imagesOf, withImageNames } from '../../jobs/isolation.ts';
 import type { Job, LiveJob } from '../../jobs/job.ts';
 import { isWithinReusableJob, platformIn, resultKeyOf, systemAt, tainted } from '../../jobs/reusable-job.ts';
-import type { ChildNeeds } from '../../jobs/reuse.ts';
+import { type ChildNeeds, TEST_JOB_LABEL } from '../../jobs/reuse.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { type ClusterState, isLive } from '../tables/state.ts';
 
 /**
- * The result of a job can depend on those of its children. It stays reusable only while its key also covers what they
- * see, as it does for the jobs of a test run. Any other descendant may run, but taints the job.
+ * The result of a job can depend on those of its children. It stays reusable only if they are the jobs of a test run, and
+ * while its key also covers what they see. Any other descendant may run, but taints the job.
  */
 
 /** How many distinct needs of children a job's record keeps. More taint the job. */
@@ -80,6 +80,7 @@ function parentOf({ jobs }: ClusterState, { plan }: Job): Job | undefined {
 
 function coversChild(state: ClusterState, parent: Job, child: Job): boolean {
   const { spec, plan } = child;
+  if (spec.labels?.[TEST_JOB_LABEL] === undefined) return false;
   // The key has the rule for memory of the parent's queue.
   if (plan.queue !== parent.plan.queue || plan.project !== parent.plan.project) return false;
   // A child's own hit could be older than the parent allows.

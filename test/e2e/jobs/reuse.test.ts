@@ -100,10 +100,9 @@ describe('reuse', needs('sandboxes'), () => {
     await client.jobs.cancel(next.id);
   });
 
-  it('keeps no result of a job whose child has lost a process for lack of memory', needs('memoryLimits'), async () => {
+  it('keeps no result of a job that has started a child by itself', async () => {
     const { run } = await team();
-    const child = `quorate run --cpu 0.1 --memory 32MiB -- sh -c 'head -c 100M /dev/zero | tail | wc -c'`;
-    const parent = () => run(`${child}; ${CHANCE}`, { commandLine: true });
+    const parent = () => run(`quorate run --cpu 0.1 -- true; ${CHANCE}`, { commandLine: true });
     expect((await parent()).stdout).not.toBe((await parent()).stdout);
   });
 

@@ -8,6 +8,7 @@ import type { QuorateClient } from '../../../../src/client/client.ts';
 import { ApiError, isClientError } from '../../../../src/client/http/client-error.ts';
 import { createWithDefaultLease } from '../../../../src/client/resources/group-lease.ts';
 import { checkJobSpec } from '../../../../src/jobs/check-spec.ts';
+import { TEST_JOB_LABEL } from '../../../../src/jobs/reuse.ts';
 import { DEVICES_WITHHELD } from '../../../../src/resources/devices.ts';
 import { untilRunning } from '../../../../src/client/until-running.ts';
 import { reservationJobSpec } from '../../../../node/platform/reservation-job/reservation-job.ts';
@@ -45,6 +46,8 @@ const QUEUE_TIMEOUT = '30m';
 const RETENTION = '1d';
 /** How long workers may take to end by themselves, so that they count as succeeded. */
 const END_MS = 300;
+/** How long a run in a job that asks for reuse waits for the end of its workers. */
+const REUSABLE_END_MS = 30_000;
 const DEVICE_CHECK_MS = 2000;
 const MACHINE_CHECK_MS = 1000;
 /** How long a run waits for machines that may be restarting. */
@@ -75,6 +78,7 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
   const group = await createLeasedGroup(client, request);
   const opened = { begun: 0, attached: 0 };
   const willEnd = (): boolean => opened.attached > 0 && opened.attached === opened.begun && !signal.aborted;
+  if (asksForReuse(request)) cleanup.defer(() => awaitEnd(client, group));
   cleanup.defer(() => endGroup(client, group, willEnd() ? 'leave' : 'cancel'));
   cleanup.use(
     watchWaits(client, awaitedGroup(client, group), { onNotice: (notice) => onEvent({ kind: 'waiting', notice }) }),
@@ -270,7 +274,19 @@ function templateOf({ project, workers, files, job }: SiteRequest): JobTemplate 
     env: { ...files.env, [INPUT_TIME_VARIABLE]: 'fixed' },
   });
   const container = image === undefined ? {} : { image: { name: image, entrypoint: [] } };
-  return { ...checked, ...inheritedFrom(job, workers), ...container, retention: RETENTION, infeasible: 'refuse' };
+  const labels = asksForReuse({ job }) && { labels: { [TEST_JOB_LABEL]: 'true' } };
+  return {
+    ...checked,
+    ...inheritedFrom(job, workers),
+    ...container,
+    ...labels,
+    retention: RETENTION,
+    infeasible: 'refuse',
+  };
+}
+
+function asksForReuse({ job }: Pick<SiteRequest, 'job'>): boolean {
+  return job?.spec.reuse !== undefined;
 }
 
 async function startWorker(
@@ -302,4 +318,11 @@ async function endGroup({ groups }: QuorateClient, id: string, rest: 'leave' | '
   } catch (error) {
     if (!isClientError(error)) throw error;
   }
+}
+
+/** Waits for the jobs of a closed group. The enclosing job is not reused if it ends before them. */
+async function awaitEnd({ groups }: QuorateClient, id: string): Promise<void> {
+  await groups.wait(id, { timeoutMs: REUSABLE_END_MS }).catch((error: unknown) => {
+    if (!isClientError(error)) throw error;
+  });
 }

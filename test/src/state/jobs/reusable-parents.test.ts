@@ -1,8 +1,9 @@
 import { expect, it } from 'vitest';
 import { jobPrincipal } from '../../../../src/access/auth.ts';
 import { whyNotReusable } from '../../../../src/jobs/reusable-job.ts';
-import { SYSTEM_LABEL } from '../../../../src/jobs/reuse.ts';
+import { SYSTEM_LABEL, TEST_JOB_LABEL } from '../../../../src/jobs/reuse.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
+import { secretsVersionOf } from '../../../../src/state/jobs/result-keys.ts';
 import { LATEST_LEVEL } from '../../../../src/state/tables/cluster-level.ts';
 import {
   assign,
@@ -31,6 +32,7 @@ const FIRST = {
 };
 const OTHER_FILES = { [SYSTEM_LABEL]: 'two' };
 const SMALL = { resources: { cpu: 0.1 } };
+const TEST_JOB = { labels: { [TEST_JOB_LABEL]: 'true' } };
 
 /** Job 1 asks for reuse and runs on the first machine. Its child runs on a second one, which has these labels. */
 function family(parent: Partial<JobSpec>, child: Partial<JobSpec>, labels: Record<string, string> = {}) {
@@ -38,11 +40,12 @@ function family(parent: Partial<JobSpec>, child: Partial<JobSpec>, labels: Recor
   replica.system({ kind: 'raiseLevel', level: LATEST_LEVEL });
   replica.system(register(R1, I1, undefined, FIRST), register(R2, I1, undefined, { ...FIRST, ...labels }));
   replica.local(submit(1, { spec: { reuse: {}, ...SMALL, ...parent } }));
-  const key = resultKey({ facts: { ...NO_FACTS, images: parent.image === undefined ? [] : [PINNED] } });
+  const facts = { ...NO_FACTS, images: parent.image === undefined ? [] : [PINNED] };
+  const key = resultKey({ facts, secretsVersion: secretsVersionOf(replica.state, replica.job(1)) });
   const miss = { kind: 'missResult', job: jobId(1), index: replica.job(1).index, key, miss: { cause: 'new' } } as const;
   expect(replica.system(miss, assign(1, 1))).toMatchObject([{ ok: true }, { ok: true }]);
   const submitChild = (of: number, spec: Partial<JobSpec>) => {
-    const command = submit(of + 1, { spec: { parent: jobId(of), ...SMALL, ...spec } });
+    const command = submit(of + 1, { spec: { parent: jobId(of), ...SMALL, ...TEST_JOB, ...spec } });
     expect(replica.propose(jobPrincipal({ id: jobId(of), attempt: 1 }), [command])).toMatchObject([{ ok: true }]);
   };
   submitChild(1, child);
@@ -52,6 +55,7 @@ function family(parent: Partial<JobSpec>, child: Partial<JobSpec>, labels: Recor
 
 it.each([
   ['is like it', null, {}, {}, {}],
+  ['is no test job', 'tainted', {}, { labels: {} }, {}],
   ['sees other system files', 'tainted', {}, {}, OTHER_FILES],
   ['sees other files of a system that it has named', null, { reuse: { system: 'test' } }, {}, OTHER_FILES],
   ['is in another project', 'tainted', {}, { project: 'other' }, {}],
@@ -77,7 +81,7 @@ it.each([
 ])('a job whose queued child is cancelled by %s is %s', (who, expected) => {
   const { replica } = family({}, {});
   const asParent = jobPrincipal({ id: jobId(1), attempt: 1 });
-  const commands = [submit(3, { spec: { parent: jobId(1) } })];
+  const commands = [submit(3, { spec: { parent: jobId(1), ...TEST_JOB } })];
   expect(replica.propose(asParent, commands)).toMatchObject([{ ok: true }]);
   const cancel = { kind: 'cancel', job: jobId(3), mode: 'any' } as const;
   expect(who === 'the job' ? replica.propose(asParent, [cancel]) : replica.local(cancel)).toMatchObject([{ ok: true }]);
@@ -97,11 +101,22 @@ it.each([
 ])('a job that a user submits %s taints a job', (_, spec) => {
   const { replica } = family({}, {});
   const asParent = jobPrincipal({ id: jobId(1), attempt: 1 });
-  const own = submit(3, { spec: { parent: jobId(1), group: groupId(1) } });
+  const own = submit(3, { spec: { parent: jobId(1), group: groupId(1), ...TEST_JOB } });
   expect(replica.propose(asParent, [createGroup(1), own])).toMatchObject([{ ok: true }, { ok: true }]);
   expect(whyNotReusable(replica.job(1))).toBeNull();
   expect(replica.local(submit(4, { spec }))).toMatchObject([{ ok: true }]);
   expect(whyNotReusable(replica.job(1))).toBe('tainted');
+});
+
+it.each([
+  ['before', null],
+  ['after', 'tainted'],
+])('a job whose child ends %s it is %s', (order, expected) => {
+  const { replica } = family({}, {});
+  const ends = [ended(2, 1), ended(1, 1)];
+  replica.system(...(order === 'before' ? ends : ends.toReversed()));
+  expect(replica.job(1).state).toBe('succeeded');
+  expect(whyNotReusable(replica.job(1))).toBe(expected);
 });
 
 it('a grandchild taints a job', () => {
