@@ -2,7 +2,7 @@ import { SYSTEM } from '../../../src/access/auth.ts';
 import type { ListedRefs } from '../rules/forges/list-refs.ts';
 import { trustOfRef } from '../rules/forges/preparation.ts';
 import { parseRef, type Repository } from '../rules/forges/repository.ts';
-import { pipelinesOfProtectedRefs } from '../state/repository-events.ts';
+import { pipelinesOfProtectedRefs, preparingAsProtected } from '../state/repository-events.ts';
 import type { ForgeContext } from './forge-context.ts';
 import { OutsideFailure } from './outside-requests.ts';
 
@@ -19,10 +19,11 @@ export async function compareProtection(
 ): Promise<void> {
   const { replica, forges } = context;
   const { id, settings } = repository;
-  for (const [ref, pipelines] of Map.groupBy(
-    pipelinesOfProtectedRefs(replica.state, id),
-    ({ event }) => event.ref ?? '',
-  )) {
+  const trusted = [
+    ...pipelinesOfProtectedRefs(replica.state, id).map(({ event, group }) => ({ event, trust: group.trust })),
+    ...preparingAsProtected(replica.state, id).map((event) => ({ event, trust: 'protected' })),
+  ];
+  for (const [ref, pipelines] of Map.groupBy(trusted, ({ event }) => event.ref ?? '')) {
     const parsed = parseRef(ref);
     if (parsed.kind === 'pullRequest') continue;
     // GitHub answers with a redirect for the old name of a renamed branch.
@@ -31,7 +32,7 @@ export async function compareProtection(
       current.has(ref) &&
       (await forges.clientOf(repository).isProtected(parsed.name, signal));
     const isProtected = current.has(ref) && trustOfRef(parsed, settings, isProtectedBranch) === 'protected';
-    if (pipelines.every(({ group }) => (group.trust === 'protected') === isProtected)) continue;
+    if (pipelines.every(({ trust }) => (trust === 'protected') === isProtected)) continue;
     const [result] = await replica.propose(SYSTEM, [{ kind: 'noteRefProtection', id, ref, isProtected }]);
     if (result?.ok === false) throw new OutsideFailure(result.message);
   }

@@ -140,7 +140,9 @@ export class EventIntake {
     assert(seen !== null, 'an accepted ref exists');
     await this.#includeSourceBranch(seen);
     const variables = { ...(await this.#openRequestsOf(repository, event, seen, signal)), ...seen.variables };
-    const step = this.#stepFor(repository, event, { ...seen, variables }, head);
+    const step: EventStep = (await this.#needsApproval(repository, event, seen, head, signal))
+      ? { kind: 'awaitApproval', position: seen.position }
+      : this.#preparingStep(repository, event, { ...seen, variables }, head);
     await this.#advance(event, head?.event ?? null, step);
     const untested = findUntestedRefs(replica.state, this.#id);
     if (untested.some(({ commit }) => commit === seen.position.commit)) this.#pollAt = -Infinity;
@@ -173,11 +175,14 @@ export class EventIntake {
   }
 
   /** @param head where the cluster has last seen the ref, which is the present commit after a retry */
-  #stepFor(repository: Repository, event: EventWithRef, seen: SeenRef, head: RepositoryHead | undefined): EventStep {
+  #preparingStep(
+    repository: Repository,
+    event: EventWithRef,
+    seen: SeenRef,
+    head: RepositoryHead | undefined,
+  ): EventStep {
     const { position, trust } = seen;
     const { replica } = this.#context;
-    const needsApproval = trust === 'fork' || (trust === 'protected' && this.#isOld(event, position.commit, head));
-    if (needsApproval && !event.isApproved) return { kind: 'awaitApproval', position };
     const { project, url, clusterUrl, settings } = repository;
     const others = trust === 'fork' ? [repository] : this.#tables.repositories.by.project.of(project).from();
     const isOfPush = isOfForge(event) && parseRef(event.ref).kind !== 'pullRequest';
@@ -213,13 +218,22 @@ export class EventIntake {
   }
 
   /**
-   * Whether nobody is known to have pushed a commit now, so that its pipeline could deploy an old version. Either only a
-   * pull request asks for it, or the ref has returned to it without a delivery, as after a restore of the forge.
+   * Whether an event is of a fork, or could deploy an old version because nobody is known to have pushed its commit now.
+   * Either only a pull request asks for that, or the ref has gone back without a delivery, as after a restore of the forge.
+   * @throws OutsideFailure
    */
-  #isOld(event: EventWithRef, commit: string, head: RepositoryHead | undefined): boolean {
-    if (head?.commit === commit) return isOfForge(event) && lacksEvent(this.#context.replica.state, head);
-    const earlier = this.#tables.repositoryEvents.by.commit.of(commitKey({ repository: this.#id, commit })).from();
-    return event.cause === 'poll' && earlier.some(({ ref, stage }) => ref === event.ref && stage.kind === 'started');
+  async #needsApproval(
+    repository: Repository,
+    event: EventWithRef,
+    { trust, position: { commit } }: SeenRef,
+    head: RepositoryHead | undefined,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    const { replica, forges } = this.#context;
+    if (event.isApproved) return false;
+    if (trust !== 'protected' || head === undefined || !isOfForge(event)) return trust === 'fork';
+    if (head.commit === commit) return lacksEvent(replica.state, head);
+    return event.cause === 'poll' && !(await forges.clientOf(repository).contains(commit, head.commit, signal));
   }
 
   /**

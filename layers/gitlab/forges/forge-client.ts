@@ -94,6 +94,12 @@ export class ForgeClient {
     return found?.protected === true;
   }
 
+  /** Returns whether a commit is known to contain an earlier one. */
+  async contains(commit: string, earlier: string, signal: AbortSignal): Promise<boolean> {
+    const lacking = this.#read(`/compare/${commit}...${earlier}`, z.object({ total_commits: z.number() }), signal);
+    return (await lacking.catch(nullIfMissing).catch(nullIfTooLarge))?.total_commits === 0;
+  }
+
   /** Returns a pull request, or null unless it is open. */
   async openPullRequest(number: number, signal: AbortSignal): Promise<PullRequest | null> {
     const found = await this.#read(`/pulls/${number}`, pullRequestSchema, signal).catch(nullIfMissing);

@@ -6,6 +6,13 @@ import { COMMIT_ID, parseRef, type RefPosition, type Repository } from '../rules
 import type { VariableValues } from '../rules/job/variables.ts';
 import type { ForgeClient } from './forge-client.ts';
 
+/** A pull request without a branch must not look like one of the repository itself. */
+const NO_SOURCE_PROJECT = {
+  CI_MERGE_REQUEST_SOURCE_PROJECT_ID: '',
+  CI_MERGE_REQUEST_SOURCE_PROJECT_PATH: '',
+  CI_MERGE_REQUEST_SOURCE_PROJECT_URL: '',
+};
+
 /** What the forge says about a ref now. */
 export interface SeenRef {
   readonly position: RefPosition;
@@ -59,6 +66,7 @@ async function lookAtPullRequest(forge: ForgeClient, number: number, signal: Abo
       ...pullRequestVariables(request),
       CI_MERGE_REQUEST_PROJECT_ID: String(request.base.repo?.id ?? ''),
       CI_MERGE_REQUEST_SOURCE_PROJECT_ID: String(request.head.repo?.id ?? ''),
+      ...(isOfFork && !isFromOtherRepository(request) && NO_SOURCE_PROJECT),
       CI_MERGE_REQUEST_SOURCE_BRANCH_PROTECTED: isOfFork ? 'false' : await isProtected(request.head.ref),
       CI_MERGE_REQUEST_TARGET_BRANCH_PROTECTED: await isProtected(request.base.ref),
     },

@@ -33,6 +33,7 @@ import {
   mayIn,
 } from '../../../src/state/index.ts';
 import {
+  cancelWithChildren,
   defineLogCommand,
   DONE,
   isSpec,
@@ -65,6 +66,7 @@ import {
   findEvent,
   isSourceOfRequest,
   pipelinesOfProtectedRefs,
+  preparingAsProtected,
   putEvent,
   withdrawTrust,
 } from './repository-events.ts';
@@ -360,20 +362,28 @@ function endEvent(
   });
 }
 
-/** Withdraws or restores the trust of the pipelines that a ref has had while it was protected. The leader proposes this. */
+/**
+ * Withdraws or restores the trust of the pipelines that a ref has had while it was protected. One that is still being
+ * prepared begins again. The leader proposes this.
+ */
 export const noteRefProtection = defineLogCommand({
   kind: 'noteRefProtection',
   fields: { id: isKeyPart, ref: matching(FULL_REF), isProtected: isBoolean },
   feature: 'repositories',
   scope: null,
   system: 'may',
-  apply(changes, { id, ref, isProtected }) {
+  apply(changes, { id, ref, isProtected }, caller) {
     const { state, now } = changes;
     for (const { event, group } of pipelinesOfProtectedRefs(state, id)) {
       if (event.ref !== ref) continue;
       changes.put(state.of(GitlabTables).repositoryEvents, event.id, { ...event, wasProtected: true });
       if (isProtected) changes.putGroup({ ...group, trust: 'protected', index: now.index });
       else withdrawTrust(changes, group);
+    }
+    for (const event of isProtected ? [] : preparingAsProtected(state, id)) {
+      if (event.ref !== ref) continue;
+      putEvent(changes, { restartedBy: caller.id, ...event, stage: { kind: 'received' } });
+      if (event.job !== undefined) cancelWithChildren(changes, event.job, 'the end of the protection of its ref');
     }
     return DONE;
   },

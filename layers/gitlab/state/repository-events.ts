@@ -96,6 +96,12 @@ export function pipelinesOfProtectedRefs(
     .toArray();
 }
 
+/** Returns the events of a repository whose pipelines are being prepared as protected. */
+export function preparingAsProtected(state: ClusterState, repository: string): readonly RepositoryEvent[] {
+  const preparing = state.of(GitlabTables).repositoryEvents.by.preparing.of(repository).from();
+  return preparing.filter(({ stage }) => stage.kind === 'preparing' && stage.trust === 'protected').toArray();
+}
+
 /** Makes a pipeline unprotected, and cancels its waiting jobs that would get protected variables. */
 export function withdrawTrust(changes: ChangeSet, group: Group): void {
   const { state, now } = changes;

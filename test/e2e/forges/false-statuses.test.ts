@@ -181,21 +181,35 @@ describe(
       }
     });
 
-    it('waits for approval if its protected branch returns to it without a delivery', async () => {
+    it('waits for approval if its protected branch goes back without a delivery, but not if it goes on', async () => {
       const repo = await connectNew(cluster(), gitea, 'rewound', { check: CHECK });
-      const older = repo.push('main', { version: '1' });
-      await repo.verdictOf(older);
-      await repo.verdictOf(repo.push('main', { version: '2' }));
-      const protection = { rule_name: 'main', enable_push: true, enable_force_push: true };
-      await gitea.ask(`POST /repos/${repo.name}/branch_protections`, protection);
+      const older = repo.copy.git('rev-parse', 'HEAD');
+      for (const branch of ['main', 'stable']) {
+        await repo.verdictOf(repo.push(branch, { branch }));
+        const protection = { rule_name: branch, enable_push: true, enable_force_push: true };
+        await gitea.ask(`POST /repos/${repo.name}/branch_protections`, protection);
+      }
       const [hook] = await gitea.ask(`GET /repos/${repo.name}/hooks`);
       await gitea.ask(`DELETE /repos/${repo.name}/hooks/${hook.id}`);
       repo.copy.git('push', '--force', 'origin', `${older}:refs/heads/main`);
-      const findPolled = async () =>
-        (await repo.events()).find(({ cause, commit }) => cause === 'poll' && commit === older) ?? null;
-      expect(await waitUntil('the comparison', findPolled, { timeoutMs: 120_000 })).toMatchObject({
-        state: 'needsApproval',
-      });
+      expect(await repo.verdictOf(repo.push('stable', { version: '2' }))).toBe('success');
+      expect((await repo.events()).find(({ commit }) => commit === older)?.state).toBe('needsApproval');
+    });
+
+    it('is prepared again if its branch loses its protection meanwhile', { meta: { hasStuckJobs: true } }, async () => {
+      const repo = await connectNew(cluster(), gitea, 'belated', { check: CHECK }, ['--constraint', 'os == linuxx']);
+      await gitea.ask(`POST /repos/${repo.name}/branch_protections`, { rule_name: 'main', enable_push: true });
+      const commit = repo.push('main', { other: '' });
+      const jobOfEvent = async () => (await repo.events()).find((event) => event.commit === commit)?.job ?? null;
+      const first = await waitUntil('the preparation', jobOfEvent);
+      await gitea.ask(`DELETE /repos/${repo.name}/branch_protections/main`);
+      expect((await repo.client.jobs.wait(first)).state).toBe('cancelled');
+      const second = await waitUntil('the next one', async () =>
+        (await jobOfEvent()) === first ? null : jobOfEvent(),
+      );
+      const { spec } = await repo.client.jobs.get(second);
+      await repo.client.jobs.cancel(second);
+      expect(JSON.parse(spec.stdin!)).toMatchObject({ trust: 'unprotected' });
     });
 
     it('fails for a release in a generated child', async () => {
@@ -321,7 +335,7 @@ describe(
       expect((await repo.client.pipelines.jobs(id)).items.map(({ name }) => name)).toEqual(['lint']);
     });
 
-    it('waits for a machine with the tags of its job', async () => {
+    it('waits for a machine with the tags of its job', { meta: { hasStuckJobs: true } }, async () => {
       const repo = await connectNew(cluster(), gitea, 'tagged', { deploy: { script: 'true', tags: ['production'] } });
       const commit = repo.push('main', { other: '' });
       const job = await waitUntil('the job', async () => {

@@ -210,16 +210,20 @@ describe('a repository of Gitea', { ...needs('gitea', 'sandboxes'), timeout: 240
     expect(await stateFor('pass')).toBe(0);
   });
 
-  it('starts no pipeline for a run that is interrupted while it is prepared', async () => {
-    const repo = await connectNew(cluster(), gitea, 'regrets', { check: CHECK }, ['--constraint', 'absent == yes']);
-    const run = repo.start(['repo', 'run', repo.name, 'main']);
-    await waitUntil('the preparation', async () => (await repo.events()).find(({ job }) => job !== null) ?? null);
-    run.interrupt();
-    expect(await run.ended).toMatchObject({ code: 130, stderr: expect.stringContaining('the run was interrupted') });
-    expect(await repo.events()).toContainEqual(
-      expect.objectContaining({ cause: 'web', state: 'failed', pipeline: null }),
-    );
-  });
+  it(
+    'starts no pipeline for a run that is interrupted while it is prepared',
+    { meta: { hasStuckJobs: true } },
+    async () => {
+      const repo = await connectNew(cluster(), gitea, 'regrets', { check: CHECK }, ['--constraint', 'absent == yes']);
+      const run = repo.start(['repo', 'run', repo.name, 'main']);
+      await waitUntil('the preparation', async () => (await repo.events()).find(({ job }) => job !== null) ?? null);
+      run.interrupt();
+      expect(await run.ended).toMatchObject({ code: 130, stderr: expect.stringContaining('the run was interrupted') });
+      expect(await repo.events()).toContainEqual(
+        expect.objectContaining({ cause: 'web', state: 'failed', pipeline: null }),
+      );
+    },
+  );
 
   it('includes projects of a forge whose address has a path', async () => {
     const proxy = createServer((asked, answer) => {

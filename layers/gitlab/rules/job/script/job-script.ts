@@ -99,7 +99,10 @@ function listMasked({ unmasked }: CiJob, variables: Variables): readonly string[
   return words.length === 0 ? [] : [`export ${MASKED_VARIABLES}=${quote(words.join(' '))}`];
 }
 
+/** The exit code of a job that gets no identity token. It is none that `allow_failure` commonly lists for a script. */
+const NO_IDENTITY = 125;
+
 /** A copy for debugging gets no token, and continues with an empty variable. */
 function identityToken(key: string, audience: string): string {
-  return `_value=$(quorate identity-token --audience ${quote(audience)}) || ${IS_COPY} || return\nexport ${quote(key)}="$_value"`;
+  return `_value=$(quorate identity-token --audience ${quote(audience)}) || ${IS_COPY} || return ${NO_IDENTITY}\nexport ${quote(key)}="$_value"`;
 }
