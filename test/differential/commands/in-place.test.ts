@@ -172,14 +172,32 @@ test.runIf(existsSync('/usr/bin/time'))('`time -o` measures the tests', async ()
   await expectAsAlone(files, '/usr/bin/time -f %M -o kb node --test; [ $(cat kb) -lt 200000 ]');
 });
 
-test("a quarantine of a folder's tests does not excuse a script in that folder", async () => {
-  const { path } = await projectFolder({ known: 'e2e/*' });
+test.each([
+  ['e2e/*', 1],
+  ['*e2e*', 1],
+  ['*slow*', 1],
+  ['*.sh*', 1],
+  ['e2e/run.sh*', 0],
+  ['e2e/run.sh slow', 0],
+])('a failed script is excused only by an entry that begins with its name: %s', async (known, expected) => {
+  const { path } = await projectFolder({ known });
   const files = { 'e2e/run.sh': '#!/bin/sh\nexit 1' };
   const project = await projectFolder(files);
   spawnSync('chmod', ['+x', join(project.path, 'e2e/run.sh')]);
   const args = ['test', '-C', project.path, '--local', '--no-history', '--quarantine', join(path, 'known')];
-  const { code } = await startHere([...args, '--', 'e2e/run.sh'], { PATH: process.env['PATH']! }).ended;
-  expect(code).toBe(1);
+  const { code } = await startHere([...args, '--', 'e2e/run.sh', 'slow'], { PATH: process.env['PATH']! }).ended;
+  expect(code).toBe(expected);
+});
+
+test("an entry that matches a part of a script's name excuses none of its cases", async () => {
+  const { path } = await projectFolder({ known: '*e2e*' });
+  const project = await projectFolder({
+    'e2e.sh': 'echo | node --test',
+    'a.test.js': "require('node:test')('sum', () => { throw new Error(); });",
+  });
+  const args = ['test', '-C', project.path, '--local', '--no-history', '--json', '--quarantine', join(path, 'known')];
+  const { stdout } = await startHere([...args, '--', 'sh', 'e2e.sh'], { PATH: process.env['PATH']! }).ended;
+  expect(JSON.parse(stdout).counts).toMatchObject({ failed: 1, quarantined: 0 });
 });
 
 test('other workers do not go on after their process got SIGTERM', async () => {

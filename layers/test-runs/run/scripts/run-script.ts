@@ -121,16 +121,19 @@ export async function runScript(
   return { results: new ScriptResults(scheduler, runs), frameworks: frameworks.length > 0 ? frameworks : [framework] };
 }
 
-/** Returns the quarantine for the script itself. An entry such as `e2e/*` means tests, not the steps of `e2e/run.sh`. */
+/**
+ * Returns the quarantine for the script itself. Entries such as `e2e/*` and `*e2e*` mean tests, not all steps and cases
+ * of `e2e/run.sh`. They are recognized by also matching other commands.
+ */
 function quarantineOf(
   { quarantine: { isQuarantined } }: DispatchContext,
   { id }: Script,
 ): DispatchContext['quarantine'] {
   if (isQuarantined === undefined) return {};
+  const isListed = (command: string): boolean =>
+    isQuarantined(testOfCommand(command), { suite: command, name: command });
   const [program = ''] = id.split(' ');
-  const neighbour = testOfCommand(posix.join(posix.dirname(program), 'another file'));
-  return {
-    isQuarantined: (test, one) =>
-      isQuarantined(test, one) && !isQuarantined(neighbour, { ...one, suite: neighbour.id }),
-  };
+  const others = [posix.join(posix.dirname(program), 'another-file'), `another-program ${id}`];
+  const isNamed = isListed(id) && !others.some(isListed);
+  return { isQuarantined: () => isNamed };
 }
