@@ -105,5 +105,6 @@ export type JobReuse =
 /**
  * The label of the jobs that `quorate test` starts below a job that asks for reuse. Any other child taints that job, because
  * its script may go on whatever becomes of the child. A test run fails unless all its tests have run.
+ * The label is the submitter's word; the cluster does not check it.
  */
 export const TEST_JOB_LABEL = 'quorate.test-job';

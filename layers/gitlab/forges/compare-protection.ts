@@ -23,7 +23,7 @@ export async function compareProtection(
     ...pipelinesOfProtectedRefs(replica.state, id).map(({ event, group }) => ({ event, trust: group.trust })),
     ...preparingAsProtected(replica.state, id).map((event) => ({ event, trust: 'protected' })),
   ];
-  for (const [ref, pipelines] of Map.groupBy(trusted, ({ event }) => event.ref ?? '')) {
+  for (const [ref, ofRef] of Map.groupBy(trusted, ({ event }) => event.ref ?? '')) {
     const parsed = parseRef(ref);
     if (parsed.kind === 'pullRequest') continue;
     // GitHub answers with a redirect for the old name of a renamed branch.
@@ -32,7 +32,7 @@ export async function compareProtection(
       current.has(ref) &&
       (await forges.clientOf(repository).isProtected(parsed.name, signal));
     const isProtected = current.has(ref) && trustOfRef(parsed, settings, isProtectedBranch) === 'protected';
-    if (pipelines.every(({ trust }) => (trust === 'protected') === isProtected)) continue;
+    if (ofRef.every(({ trust }) => (trust === 'protected') === isProtected)) continue;
     const [result] = await replica.propose(SYSTEM, [{ kind: 'noteRefProtection', id, ref, isProtected }]);
     if (result?.ok === false) throw new OutsideFailure(result.message);
   }

@@ -12,6 +12,7 @@ import {
   type RefPosition,
   type Repository,
 } from '../rules/forges/repository.ts';
+import { isOfForge } from '../rules/forges/repository-event.ts';
 import { refuseMoreRefs } from '../state/repository-commands.ts';
 import { findUntestedRefs } from '../state/repository-events.ts';
 import { GitlabTables } from '../state/tables.ts';
@@ -36,7 +37,7 @@ const POLLED = { kind: 'receiveRepositoryEvent', cause: 'poll', commit: null } a
  */
 export async function compareRefs(context: ForgeContext, repository: Repository, current: Refs): Promise<void> {
   const { id } = repository;
-  const { repositories, repositoryHeads } = context.replica.state.of(GitlabTables);
+  const { repositories, repositoryHeads, repositoryEvents } = context.replica.state.of(GitlabTables);
   // Connecting may have ended during the request, and then the answer may contain a push that has followed it.
   if (repositories.get(id)?.knowsRefs !== true) return await recordRefs(context, id, current);
   await skipImportedTags(context, repository, current);
@@ -51,6 +52,8 @@ export async function compareRefs(context: ForgeContext, repository: Repository,
     ...known.keys().filter((ref) => !current.has(ref)),
     ...untested,
   ]);
+  // Otherwise each comparison would add an event for a ref about which the forge does not answer.
+  for (const event of repositoryEvents.by.received.of(id).from()) if (isOfForge(event)) changed.delete(event.ref ?? '');
   const events = [...changed].slice(0, EVENTS_AT_ONCE).map((ref) => ({ ...POLLED, id, event: newId(), ref }));
   if (events.length > 0) await propose(context, events);
 }
@@ -91,12 +94,6 @@ async function skipImportedTags(context: ForgeContext, repository: Repository, c
   const ignored = whyTagsAreSkipped(state, repository, tags);
   if (ignored !== null || isRestored) await recordRefs(context, id, tags, 'replace');
   if (ignored !== null) await propose(context, [{ ...POLLED, id, event: newId(), ref: null, ignored }]);
-}
-
-/** @throws OutsideFailure */
-export async function readRefs(forge: ForgeClient, signal: AbortSignal): Promise<Refs> {
-  const { commits } = await forge.listRefs(BRANCHES_AND_TAGS, signal);
-  return await withPullRequests(forge, commits, signal);
 }
 
 /**

@@ -21,7 +21,7 @@ import {
 } from '../rules/forges/repository.ts';
 import { allowsHost, hostNotAllowed } from '../rules/pipelines/pipeline-settings.ts';
 import { GitlabTables } from '../state/tables.ts';
-import { readRefs, recordRefs } from './compare-refs.ts';
+import { BRANCHES_AND_TAGS, recordRefs, withPullRequests } from './compare-refs.ts';
 import { describeFailure } from './forge-access.ts';
 import { ForgeClient, type RepositoryFacts } from './forge-client.ts';
 import type { ForgeContext } from './forge-context.ts';
@@ -71,7 +71,8 @@ async function connect(
   const { id: ownId, default_branch: defaultBranch, html_url: ownUrl } = await checkToken(client, signal);
   // A renamed repository continues its connection, so that its pending statuses end.
   const known = named ?? neighbours.find((one) => one.ownId === String(ownId));
-  const refs = await readRefs(client, signal).catch(refuseToken);
+  const { commits } = await client.listRefs(BRANCHES_AND_TAGS, signal).catch(refuseToken);
+  const refs = await withPullRequests(client, commits, signal).catch(refuseToken);
   const isDefaultBranchProtected = await client.isProtected(defaultBranch, signal).catch(refuseToken);
 
   const id = known?.id ?? newId();

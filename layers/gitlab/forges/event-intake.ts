@@ -45,6 +45,8 @@ export class EventIntake {
   readonly #failing = new Map<string, Pause>();
   /** When all refs are next compared with the forge. A new leader does that at once. */
   #pollAt = -Infinity;
+  /** Whether the last turn went to an event. */
+  #hasExamined = false;
 
   constructor(context: ForgeContext, repository: string) {
     this.#context = context;
@@ -69,6 +71,7 @@ export class EventIntake {
         continue;
       }
       const received = this.#nextReceived();
+      this.#hasExamined = received !== undefined;
       try {
         if (received !== undefined) await this.#examine(repository, received, signal);
         else {
@@ -96,9 +99,18 @@ export class EventIntake {
     return this.#context.replica.state.of(GitlabTables);
   }
 
+  /** Returns the event whose turn it is. Failing events come last, and take turns with a comparison that is due. */
   #nextReceived(): EventWithRef | undefined {
-    const received = this.#tables.repositoryEvents.by.received.of(this.#id).from().filter(hasRef);
-    return received.find(({ id }) => this.#failing.get(id)?.isOver !== false);
+    const received = this.#tables.repositoryEvents.by.received.of(this.#id);
+    const find = (isNext: (id: string) => boolean): EventWithRef | undefined =>
+      received
+        .from()
+        .filter(hasRef)
+        .find(({ id }) => isNext(id));
+    const untried = find((id) => !this.#failing.has(id));
+    if (untried !== undefined) return untried;
+    if (this.#hasExamined && this.#context.monotonicNow() >= this.#pollAt) return undefined;
+    return find((id) => this.#failing.get(id)?.isOver === true);
   }
 
   /** Returns an event whose job has ended without a pipeline. */
@@ -231,9 +243,13 @@ export class EventIntake {
   ): Promise<boolean> {
     const { replica, forges } = this.#context;
     if (event.isApproved) return false;
-    if (trust !== 'protected' || head === undefined || !isOfForge(event)) return trust === 'fork';
-    if (head.commit === commit) return lacksEvent(replica.state, head);
-    return event.cause === 'poll' && !(await forges.clientOf(repository).contains(commit, head.commit, signal));
+    if (trust !== 'protected' || !isOfForge(event)) return trust === 'fork';
+    if (head?.commit === commit) return lacksEvent(replica.state, head);
+    if (event.cause !== 'poll') return false;
+    if (head !== undefined) return !(await forges.clientOf(repository).contains(commit, head.commit, signal));
+    // A deleted ref may have come back.
+    const earlier = this.#tables.repositoryEvents.by.commit.of(commitKey({ repository: this.#id, commit })).from();
+    return earlier.some(({ ref, stage }) => ref === event.ref && stage.kind === 'started');
   }
 
   /**

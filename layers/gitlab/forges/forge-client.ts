@@ -20,6 +20,7 @@ const repositorySchema = z.object({
   object_format_name: z.string().nullish(),
   permissions: z.object({ push: z.boolean().nullish() }).nullish(),
 });
+const comparisonSchema = z.object({ total_commits: z.number() });
 const hooksSchema = z.array(z.object({ id: z.number(), config: z.object({ url: z.string().nullish() }) }));
 /** Gitea has the state of a status in `status`. */
 const combinedStatusSchema = z.object({
@@ -96,13 +97,19 @@ export class ForgeClient {
 
   /** Returns whether a commit is known to contain an earlier one. */
   async contains(commit: string, earlier: string, signal: AbortSignal): Promise<boolean> {
-    const lacking = this.#read(`/compare/${commit}...${earlier}`, z.object({ total_commits: z.number() }), signal);
-    return (await lacking.catch(nullIfMissing).catch(nullIfTooLarge))?.total_commits === 0;
+    const countAdded = async (base: string, head: string): Promise<number | null> => {
+      const path = `/compare/${base}...${head}?files=false&verification=false`;
+      const found = await this.#read(path, comparisonSchema, signal).catch(nullIfMissing).catch(nullIfTooLarge);
+      return found?.total_commits ?? null;
+    };
+    // Gitea counts no commit in either direction if the two have no common history.
+    return (await countAdded(commit, earlier)) === 0 && (await countAdded(earlier, commit)) !== 0;
   }
 
-  /** Returns a pull request, or null unless it is open. */
+  /** Returns a pull request, or null unless it is open. As in the list, one that is too large counts as closed. */
   async openPullRequest(number: number, signal: AbortSignal): Promise<PullRequest | null> {
-    const found = await this.#read(`/pulls/${number}`, pullRequestSchema, signal).catch(nullIfMissing);
+    const answer = this.#read(`/pulls/${number}`, pullRequestSchema, signal);
+    const found = await answer.catch(nullIfMissing).catch(nullIfTooLarge);
     return found?.state === 'open' ? found : null;
   }
 

@@ -382,6 +382,7 @@ export const noteRefProtection = defineLogCommand({
     }
     for (const event of isProtected ? [] : preparingAsProtected(state, id)) {
       if (event.ref !== ref) continue;
+      // A restarted event keeps its pending status.
       putEvent(changes, { restartedBy: caller.id, ...event, stage: { kind: 'received' } });
       if (event.job !== undefined) cancelWithChildren(changes, event.job, 'the end of the protection of its ref');
     }

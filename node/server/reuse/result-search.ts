@@ -211,7 +211,7 @@ function childrenOf({ spec: { command, project, reuse } }: Job, earlier: Job): r
  * only for a running job that cannot be its ancestor, because a queued one may need what that ancestor holds.
  */
 export function isWorthWaiting(job: Job, equal: Job): boolean {
-  if (whyNotReusable(equal) !== null) return false;
+  if (whyNotReusable(equal) !== null || !admitsSameChildren(job, equal, false)) return false;
   if (isLive(equal)) return equal.cancel === null && depthOf(equal) >= depthOf(job);
   // A job that waits here is not queued, so it would not expire.
   if (equal.state !== 'queued' || depthOf(job) > 0 || job.spec.queueTimeout !== undefined) return false;

@@ -80,6 +80,9 @@ function depthBelow(state: ClusterState, parent: JobId | null, by: Caller): numb
   if ('cancel' in job && job.cancel !== null) {
     return refuse('wrongState', `the parent ${parent} is being cancelled`, 'parent');
   }
+  // The job has no record yet that could say that its key does not cover this child.
+  if (job.spec.reuse !== undefined && job.reuse === undefined)
+    return refuse('wrongState', `the parent ${parent} asks for reuse, and has not been queued yet`, 'parent');
   const depth = (job.depth ?? 0) + 1;
   if (depth > LIMITS.childDepth) {
     return refuse('childLimit', `parent: jobs submit jobs at most ${LIMITS.childDepth} deep (childDepth)`, 'parent');

@@ -143,17 +143,20 @@ describe(
       const repo = await connectNew(cluster(), gitea, 'verbose', {
         review: { script: 'false', only: ['merge_requests'] },
       });
-      await repo.quorate(['repo', 'disconnect', repo.name, '--force', '--json']);
-      for (const [head, body] of Object.entries({ small: '', large: '<'.repeat(3_000_000) })) {
-        repo.push(head, { head });
+      for (const head of ['small', 'large']) {
+        const commit = repo.push(head, { head });
         await waitUntil('the request', () =>
-          gitea.ask(`POST /repos/${repo.name}/pulls`, { head, base: 'main', title: head, body }),
+          gitea.ask(`POST /repos/${repo.name}/pulls`, { head, base: 'main', title: head }),
         );
+        await repo.verdictOf(commit, 'quorate / review (pull request)');
       }
-      expect((await repo.connect(await gitea.createToken('patient'))).code).toBe(0);
       const [hook] = await gitea.ask(`GET /repos/${repo.name}/hooks`);
       await gitea.ask(`DELETE /repos/${repo.name}/hooks/${hook.id}`);
-      expect(await repo.verdictOf(repo.push('small', { head: 'again' }))).toBe('failure');
+      await gitea.ask(`PATCH /repos/${repo.name}/pulls/2`, { body: '<'.repeat(3_000_000) });
+      const commit = repo.push('small', { head: 'again' });
+      expect((await repo.connect(await gitea.createToken('patient'))).code).toBe(0);
+      expect(await repo.verdictOf(commit)).toBe('failure');
+      expect((await repo.events()).filter(({ state }) => state === 'received')).toEqual([]);
     });
 
     it('releases no imported or rewritten tag, although each has a delivery', async () => {
@@ -184,16 +187,41 @@ describe(
     it('waits for approval if its protected branch goes back without a delivery, but not if it goes on', async () => {
       const repo = await connectNew(cluster(), gitea, 'rewound', { check: CHECK });
       const older = repo.copy.git('rev-parse', 'HEAD');
-      for (const branch of ['main', 'stable']) {
+      for (const branch of ['main', 'stable', 'rewritten', 'deleted']) {
         await repo.verdictOf(repo.push(branch, { branch }));
         const protection = { rule_name: branch, enable_push: true, enable_force_push: true };
         await gitea.ask(`POST /repos/${repo.name}/branch_protections`, protection);
       }
+      const deleted = repo.copy.git('rev-parse', 'HEAD');
+      await gitea.ask(`DELETE /repos/${repo.name}/branch_protections/deleted`);
+      repo.copy.git('push', 'origin', ':deleted');
+      await waitUntil(
+        'the deletion',
+        async () => (await repo.events()).find(({ reason }) => reason?.endsWith('was deleted')) ?? null,
+      );
       const [hook] = await gitea.ask(`GET /repos/${repo.name}/hooks`);
       await gitea.ask(`DELETE /repos/${repo.name}/hooks/${hook.id}`);
-      repo.copy.git('push', '--force', 'origin', `${older}:refs/heads/main`);
+      await gitea.ask(`POST /repos/${repo.name}/branch_protections`, { rule_name: 'deleted', enable_push: true });
+      const unrelated = repo.copy.git(
+        '-c',
+        'user.name=a',
+        '-c',
+        'user.email=a@example.org',
+        'commit-tree',
+        '-m',
+        'anew',
+        'HEAD^{tree}',
+      );
+      const moved = { main: older, rewritten: unrelated, deleted };
+      repo.copy.git(
+        'push',
+        '--force',
+        'origin',
+        ...Object.entries(moved).map(([name, to]) => `${to}:refs/heads/${name}`),
+      );
       expect(await repo.verdictOf(repo.push('stable', { version: '2' }))).toBe('success');
-      expect((await repo.events()).find(({ commit }) => commit === older)?.state).toBe('needsApproval');
+      const waiting = (await repo.events()).filter(({ state }) => state === 'needsApproval');
+      expect(waiting.map(({ commit }) => commit).toSorted()).toEqual(Object.values(moved).toSorted());
     });
 
     it('is prepared again if its branch loses its protection meanwhile', { meta: { hasStuckJobs: true } }, async () => {

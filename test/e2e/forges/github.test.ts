@@ -64,7 +64,7 @@ it(
 
     expect((await connect()).code).toBe(0);
     // The mock runs in this process, so it answers no request until the push has ended.
-    copy.git('push', github.folder, 'main:work');
+    copy.git('push', github.folder, 'main');
     // Connecting again compares the refs at once.
     expect((await connect()).code).toBe(0);
 
@@ -72,5 +72,6 @@ it(
       timeoutMs: 100_000,
     });
     expect(github.statusesOf(old)).toEqual({});
+    expect(github.violations).toEqual([]);
   },
 );

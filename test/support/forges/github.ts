@@ -94,6 +94,10 @@ export async function startGithub() {
     ],
     'get /branches/{branch}': (name) =>
       commitOf(name) ? [200, { ...example('branch-get'), name, protected: name === 'main' }] : [404],
+    'get /compare/{basehead}': (range) => {
+      const count = execFileSync('git', ['rev-list', '--count', range.replace('...', '..')], { cwd: folder });
+      return [200, { ...example('commit-comparison'), total_commits: Number(count) }];
+    },
     'get /pulls': () => [200, pulls.map((_, at) => pullRequest(example('pull-request-simple-items')[0], at + 1))],
     'get /pulls/{pull_number}': (number) => [200, pullRequest(example('pull-request'), Number(number))],
     'get /commits/{ref}/status': (sha) => [

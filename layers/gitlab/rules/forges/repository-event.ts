@@ -34,7 +34,7 @@ export interface RepositoryEvent {
   readonly before?: string;
   /** The variables of a manual run. */
   readonly variables?: VariableValues;
-  /** Who has approved or retried the event. */
+  /** Who has approved or retried the event. It is the system if the event's ref has lost its protection. */
   readonly restartedBy?: string;
   readonly isApproved?: true;
   /** Set if its pipeline began as protected, and its ref has lost the protection at some time. */
@@ -67,7 +67,7 @@ export type EventStage =
   | { readonly kind: 'ignored'; readonly reason: string }
   | { readonly kind: EventEnd; readonly reason: string };
 
-const UNTESTED: readonly EventStage['kind'][] = ['received', 'needsApproval', 'preparing', 'failed'];
+const UNTESTED: readonly EventStage['kind'][] = ['received', 'needsApproval', 'preparing', 'failed', 'superseded'];
 
 /** Returns whether the event stands for a change at the forge. Only such events move heads and have statuses. */
 export function isOfForge({ cause }: Pick<RepositoryEvent, 'cause'>): boolean {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { compareRefs, readRefs } from '../../../../layers/gitlab/forges/compare-refs.ts';
+import { compareRefs, withPullRequests } from '../../../../layers/gitlab/forges/compare-refs.ts';
 import { detach } from '../../../../layers/gitlab/state/restore.ts';
 import { GitlabTables } from '../../../../layers/gitlab/state/tables.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
@@ -18,23 +18,19 @@ it('starts no pipeline for a tag that is newer than a restored backup, but for b
 
   const { repositories, repositoryEvents } = state.of(GitlabTables);
   const commits = new Map(['refs/heads/main', 'refs/tags/v1'].map((ref) => [ref, commitId(1)]));
-  const forge = { listRefs: async () => ({ commits }), openPullRequests: async () => [] };
+  const forge = { openPullRequests: async () => [] };
   const propose = async (_by: unknown, commands: Command[]) => replica.system(...commands);
   const context = { replica: { state, propose } };
   const refsOfEvents = async () => {
     await compareRefs(
       context as never,
       repositories.get('app')!,
-      await readRefs(forge as never, new AbortController().signal),
+      await withPullRequests(forge as never, commits, new AbortController().signal),
     );
-    return new Set(
-      repositoryEvents.by.received
-        .of('app')
-        .from()
-        .map(({ ref }) => ref),
-    );
+    return Array.from(repositoryEvents.by.received.of('app').from(), ({ ref }) => ref);
   };
-  expect(await refsOfEvents()).toEqual(new Set(['refs/heads/main']));
+  expect(await refsOfEvents()).toEqual(['refs/heads/main']);
   commits.set('refs/tags/v2', commitId(1));
-  expect(await refsOfEvents()).toEqual(new Set(['refs/heads/main', 'refs/tags/v2']));
+  // The branch gets no second event while its first one waits.
+  expect(await refsOfEvents()).toEqual(['refs/heads/main', 'refs/tags/v2']);
 });

@@ -119,6 +119,12 @@ it.each([
   expect(whyNotReusable(replica.job(1))).toBe(expected);
 });
 
+it('a job gets no child before its look-up', () => {
+  const { replica } = family({}, {});
+  replica.local(submit(3, { spec: { reuse: {} } }));
+  expect(replica.local(submit(4, { spec: { parent: jobId(3) } }))).toMatchObject([{ ok: false, code: 'wrongState' }]);
+});
+
 it('a grandchild taints a job', () => {
   const { replica, submitChild } = family({}, {});
   submitChild(2, {});

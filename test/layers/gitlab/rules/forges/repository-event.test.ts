@@ -5,6 +5,7 @@ it.each([
   ['preparing', 'first'],
   ['needsApproval', 'first'],
   ['failed', 'first'],
+  ['superseded', 'first'],
   ['noJobs', 'second'],
   ['started', 'second'],
 ])('a push after one whose event is %s is compared with the %s commit', (kind, base) => {
