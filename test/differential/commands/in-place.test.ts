@@ -55,6 +55,54 @@ def pytest_sessionfinish(exitstatus): ${noteInPython('int(exitstatus)')}`,
   });
 });
 
+describe('pytest', needs('pytest'), () => {
+  test('passes if a hook says so', async () => {
+    const files = {
+      'test_a.py': 'def test_a(): assert 0',
+      'conftest.py': 'def pytest_sessionfinish(session): session.exitstatus = 0',
+    };
+    await expectAsAlone(files, PYTEST);
+  });
+
+  test('gives the processes of its tests their own hash seeds', async () => {
+    const files = {
+      'test_a.py': `import subprocess, sys
+def hashed(): return subprocess.check_output([sys.executable, '-c', 'print(hash("a"))'])
+def test_a(): assert hashed() == hashed()`,
+    };
+    await expectAsAlone(files, PYTEST);
+    await expectAsAlone(files, `PYTHONHASHSEED=7 ${PYTEST}`);
+  });
+
+  test('keeps its order in a retry', async () => {
+    const files = {
+      'test_a.py': 'state = []\ndef test_a(): state.append(1)\ndef test_b(): assert not state',
+    };
+    await expectAsAlone(files, `${PYTEST} --failed-first`, []);
+  });
+});
+
+test.for(['jest -i', 'vitest run --globals --no-file-parallelism'])(
+  '%s keeps its order in a retry',
+  needs('jest'),
+  async (command) => {
+    const fs = `process.getBuiltinModule('fs')`;
+    const files = {
+      'package.json': '{}',
+      'a.test.js': `it('a', () => ${fs}.writeFileSync('state', '')); // ${'The larger file runs first. '.repeat(9)}`,
+      'b.test.js': `it('b', () => expect(${fs}.existsSync('state')).toBe(false));`,
+    };
+    await expectAsAlone(files, command, []);
+  },
+);
+
+test('mocha passes if its last hook ends the process', needs('mocha'), async () => {
+  await expectAsAlone(
+    { 'package.json': '{}', 'test/a.js': `it('a', () => {});\nafter(() => process.exit(0));` },
+    'mocha',
+  );
+});
+
 describe('a framework stops after a failure', () => {
   const tests = (first = ''): Files => ({
     'package.json': '{}',
@@ -137,6 +185,13 @@ describe('an environment of tox', needs('tox'), () => {
 
   test('is not retried if no test has failed in it', async () => {
     await expectAsAlone(files, 'node --test && tox -e step -- 1', []);
+  });
+
+  test('is not retried if a step fails after its tests', async () => {
+    const ini = `[tox]\nskipsdist = true\n[testenv:step]\npassenv = SHARED\nallowlist_externals = sh
+commands =\n  python -m unittest\n  sh step.sh 1`;
+    const passing = 'import unittest\nclass A(unittest.TestCase):\n    def test_a(self): pass';
+    await expectAsAlone({ ...files, 'tox.ini': ini, 'test_a.py': passing }, 'tox -e step', []);
   });
 
   test('is not skipped by a filter for other tests', async () => {

@@ -1,6 +1,7 @@
 import { randomInt, randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import type { Test } from '../../../../src/testing/test.ts';
+import type { BatchResults, Test } from '../../../../src/testing/test.ts';
+import { skipIfFailed } from './common/ignored-failures.ts';
 import type { Configured, FinalPart, Framework, FrameworkRequest, TestStep } from './common/framework.ts';
 import { findFramework, findProgram, type ProgramInvocation, shellWords } from './common/invocation.ts';
 import { NotDivided, type Observer } from './common/not-divided.ts';
@@ -148,8 +149,20 @@ function pythonFramework(
     run: (tests) => ({ script, files: { ...MODULES, 'request.json': requestFor('batch', tests) } }),
     conclude: (parts) => lastStep('conclude', parts),
     ...(isFollowed && { report: (parts) => lastStep('report', parts) }),
-    readResults,
+    async readResults(tests, result) {
+      const read = await readResults(tests, result);
+      // This process has run all tests as it would alone, so its exit code counts. A hook of pytest may have changed that.
+      const isExcused = runsAll === true && startsOnce && !isOneUnit && result.exitCode === 0;
+      return isExcused ? withFailuresIgnored(read) : read;
+    },
   };
+}
+
+function withFailuresIgnored(read: BatchResults): BatchResults {
+  const results = read.results
+    .entries()
+    .map(([id, one]) => [id, { ...one, cases: one.cases.map(skipIfFailed) }] as const);
+  return { ...read, results: new Map(results) };
 }
 
 /**

@@ -2,7 +2,7 @@ import type { CaseReport, Conclusion, Report } from '../../../../src/testing/rep
 import type { Scheduler } from '../../../../src/testing/scheduler.ts';
 import type { Test } from '../../../../src/testing/test.ts';
 import type { RunResults } from '../dispatch/dispatch-tests.ts';
-import { IGNORED_FAILURE } from '../frameworks/commands/whole-command.ts';
+import { IGNORED_FAILURE } from '../frameworks/common/ignored-failures.ts';
 import type { ScriptRun } from './script-run.ts';
 
 type Cases = Pick<Report, 'cases' | 'batches'>;

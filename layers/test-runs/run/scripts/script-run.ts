@@ -82,8 +82,8 @@ export class ScriptRun implements AsyncDisposable {
    * attempts intercept no start.
    */
   #state: 'dividing' | 'settled' | 'whole' = 'dividing';
-  /** How the attempts of a settled script end. */
-  #settledEnd = { exitCode: 0, output: '' };
+  /** How the attempts of a settled script end. They repeat its own failure, which a lost worker may have left unreported. */
+  #settledEnd: { exitCode: number; output: string; omitsSummary?: true } = { exitCode: 0, output: '' };
   #hasPassed = false;
   /** Whether an attempt has failed for another reason than its divided tests. */
   #hasFailedItself = false;
@@ -180,7 +180,7 @@ export class ScriptRun implements AsyncDisposable {
     const undivided = await this.#undividedCases(ran);
     const isSettled =
       ending !== 'stopped' && !(ending === 'failedItself' ? undivided.some(isFailed) : undivided.length > 0);
-    if (isSettled) this.#state = 'settled';
+    if (isSettled) this.#settle(ending === 'failedItself' ? ran : null);
     if (ending === 'failedItself' && this.#workers.haveHelped) this.#notify(NEEDS_ONE_WORKER);
     // The script returns no changed files: the batches have returned theirs, and its other files are no test results.
     const files = ran.files && { files: { ...ran.files, written: [], deleted: [] } };
@@ -219,8 +219,15 @@ export class ScriptRun implements AsyncDisposable {
       existsSync(join(ran.folder, 'framework.failed')) || (await this.#undividedCases(ran)).some(isFailed);
     if (hasFailed) return ran;
     // The failure of an earlier attempt may still look open, because some frameworks do not name their passed cases.
-    this.#state = 'settled';
+    this.#settle(ran);
     return { ...ran, omitsSummary: true };
+  }
+
+  /** @param failure the attempt in which a step other than the tests has failed */
+  #settle(failure: FinishedStep | null): void {
+    this.#state = 'settled';
+    if (failure?.exitCode)
+      this.#settledEnd = { exitCode: failure.exitCode, output: failure.output, omitsSummary: true };
   }
 
   /** Returns the cases that the script has run itself. Only further attempts retry or repeat those. */

@@ -1,7 +1,8 @@
-import type { BatchResults, Test } from '../../../../../src/testing/test.ts';
+import type { BatchResults, CaseResult, Test } from '../../../../../src/testing/test.ts';
 import type { Framework, FrameworkRequest, TestStepResult } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
 import { NotDivided } from '../common/not-divided.ts';
+import { isFailed } from '../common/plugin-events.ts';
 import { listedLines, readStepLines } from '../common/step-files.ts';
 import { joinResults } from '../common/transcript.ts';
 import { joinSteps, resultOfSubStep, type SubStep } from './sub-steps.ts';
@@ -48,19 +49,22 @@ export function environmentsFramework(request: FrameworkRequest, tool: Environme
     const read = await readWhole(test, result);
     const { ms = 0, cases = [] } = read.results.get(test.id) ?? {};
     if (cases.length === 0) return read;
-    // Among the steps of a script, an environment without a failed test may publish, so it is not retried.
-    if (request.runsAll && batch.exitCode && cases.length === 1 && cases[0]?.isSummary)
-      return { results: new Map([[test.id, { ms, cases: [] }]]), error: `${term} ${test.id} failed\n${result.output}` };
     let message: string | undefined;
     for await (const line of readStepLines(result, 'command.log'))
       message ??= tool.skipReason(line, test.id, result.exitCode);
     const own = cases.map((one) =>
       one.suite === test.suite ? { ...one, selector: ['-e', test.id] } : { ...one, suite: `[${test.id}] ${one.suite}` },
     );
-    const skipped = { suite: test.suite, name: test.id, status: 'skipped', ms, message: message ?? '' } as const;
-    return {
-      results: new Map([[test.id, { ms, cases: message === undefined || cases.length > 1 ? own : [skipped] }]]),
-    };
+    const resultsOf = (given: readonly CaseResult[]): BatchResults => ({
+      results: new Map([[test.id, { ms, cases: given }]]),
+    });
+    if (message !== undefined && cases.length === 1)
+      return resultsOf([{ suite: test.suite, name: test.id, status: 'skipped', ms, message }]);
+    // Among the steps of a script, an environment that fails without a failed test may publish, so it is not retried.
+    const tests = own.filter(({ isSummary }) => !isSummary);
+    if (request.runsAll && batch.exitCode && tests.length < own.length && !tests.some(isFailed))
+      return { ...resultsOf(tests), error: `${term} ${test.id} failed\n${result.output}` };
+    return resultsOf(own);
   };
   return {
     name,

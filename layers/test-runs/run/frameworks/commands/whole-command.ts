@@ -5,6 +5,7 @@ import type { BatchResults, CaseResult, Test } from '../../../../../src/testing/
 import { readTextOrEmpty } from '../../../../../node/platform/fs/files.ts';
 import type { Detect, Framework, FrameworkRequest, TestStep, TestStepResult } from '../common/framework.ts';
 import { commandText, shellWords } from '../common/invocation.ts';
+import { skipIfFailed } from '../common/ignored-failures.ts';
 import { NotDivided, type Observer } from '../common/not-divided.ts';
 import { isFailed, readResults } from '../common/plugin-events.ts';
 import { readExitCode, readStepLines } from '../common/step-files.ts';
@@ -27,9 +28,6 @@ const DEFAULT_PYTHONPATH = /PYTHONPATH\s*\?=|\{PYTHONPATH:?[-=][^}]/;
 const DEFAULT_OPTIONS = /NODE_OPTIONS\s*\?=|\{NODE_OPTIONS:?[-=][^}]/;
 const FAILS_ON_FLAKY = /--fail-on-flaky-tests|failOnFlakyTests(?!:\s*false)/;
 const PLAYWRIGHT_FILES = ['ts', 'js', 'mts', 'mjs', 'cts', 'cjs'].map((ending) => `playwright.config.${ending}`);
-
-/** The message of a failed case in a command that has passed nevertheless. */
-export const IGNORED_FAILURE = 'it failed, but the command ignores that';
 
 /** A command that runs unchanged on one worker. */
 export interface WholeCommand {
@@ -190,10 +188,6 @@ async function reportedCases(test: Test, result: TestStepResult): Promise<readon
   if (compiled.length > 0) return compiled;
   const printed = (await readTap(join(result.folder, 'command.log')))?.cases ?? (await readMarks(lines()));
   return printed.map((one) => ({ ...one, suite: one.suite || test.suite, selector: [] }));
-}
-
-function skipIfFailed(one: CaseResult): CaseResult {
-  return isFailed(one) ? { ...one, status: 'skipped', message: IGNORED_FAILURE } : one;
 }
 
 async function durationOf(result: TestStepResult): Promise<number> {

@@ -124,7 +124,7 @@ async function list(found, workers, options) {
     (workers === '1' && '--runInBand or `maxWorkers: 1`') ||
     batch.unknownReporter([...(reporters ?? []), testResultsProcessor]);
   // A sequencer may also leave files out.
-  const files = serial ? await (await usersSequencer(options)).sort(found) : found;
+  const files = serial || batch.runsAll ? await (await usersSequencer(options)).sort(found) : found;
   const listed = files.map((one) => ({ id: idOf(one), suite: batch.pathOf(one.path) }));
   batch.limitFailures(jest.users.bail);
   batch.listFiles(listed, serial, { defersThresholds: hasThresholds() && mergesCoverage() });
@@ -197,9 +197,9 @@ module.exports = class {
     const selected = files.filter((file) => order.has(idOf(file)));
     selected.map(idOf).forEach(batch.expect);
     enterPhase('globalHooks');
-    if (!batch.runsAll) return selected.sort((a, b) => order.get(idOf(a)) - order.get(idOf(b)));
-    this.users = await usersSequencer(this.options);
-    return await this.users.sort(selected);
+    if (batch.runsAll) this.users = await usersSequencer(this.options);
+    // jest would begin a retry with the failed files, which then pass if they fail only after another file.
+    return selected.sort((a, b) => order.get(idOf(a)) - order.get(idOf(b)));
   }
 
   /** Records the failures and timings for later starts of jest, if they are those of all tests. */

@@ -102,7 +102,13 @@ class Observer {
     // Reporters print and change errors, so these listeners must come before theirs.
     runner.prependListener('pass', (test) => this.add(test, { status: test.isOmitted ? 'skipped' : 'passed' }));
     runner.prependListener('fail', (test, error) => this.add(test, this.failureOf(test, error)));
+    // A last hook may end the process, so that the runner does not end.
+    let left = runner.total;
+    const finishAtExit = () => left <= 0 && this.finish();
+    runner.on('test end', () => (left -= 1));
+    process.on('exit', finishAtExit);
     runner.prependListener('end', () => {
+      process.off('exit', finishAtExit);
       // After the failure of a root hook, the rest of this file does not run.
       const hasFailed = this.cases.some(({ status }) => status === 'failed');
       this.finish();

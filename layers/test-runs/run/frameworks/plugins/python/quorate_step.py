@@ -64,7 +64,10 @@ def note(text: str) -> None:
 
 def hide_plugins() -> dict[str, str]:
     """Keeps our plugins out of any framework that a test or xdist starts. Returns the previous variables."""
-    names = ("QUORATE_TEST_PYTHON", "PYTHONPATH", "PYTEST_PLUGINS")
+    names = ["QUORATE_TEST_PYTHON", "PYTHONPATH", "PYTEST_PLUGINS"]
+    # A test may check that a program's output does not depend on the seed. This interpreter has read it already.
+    if os.environ.get("PYTHONHASHSEED") == str(REQUEST.get("seed")):
+        names.append("PYTHONHASHSEED")
     previous = {name: os.environ.pop(name) for name in names if name in os.environ}
     for name, separator, own in (("PYTHONPATH", os.pathsep, IN), ("PYTEST_PLUGINS", ",", "quorate_pytest")):
         others = [one for one in previous.get(name, own).split(separator) if one != own]
