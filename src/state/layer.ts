@@ -19,6 +19,7 @@ export { submit, submitAs } from './commands/submit.ts';
 export { recordsWithLostContent } from './content/drop-lost.ts';
 export { cancelWithChildren } from './jobs/follow-ups.ts';
 export { isIdempotency, knownRequest, noteRequest, repeatedRequest } from './jobs/idempotency.ts';
+export { taintWithAncestors } from './jobs/reusable-parents.ts';
 export { DONE } from './tables/change-set.ts';
 export type { LimitCounting } from './tables/holdings.ts';
 export { hashPrefixTerm, LIST_INDEXES, type IndexRules } from './tables/index-rules.ts';

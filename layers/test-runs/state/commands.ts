@@ -51,7 +51,7 @@ import {
 } from '../../../src/state/index.ts';
 import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
 import { compareTestRuns, TestRunTables } from './tables.ts';
-import { putTestRun, removeTestRun } from './test-runs.ts';
+import { putAdvancedRun, removeTestRun } from './test-runs.ts';
 
 /** An update of a test run. A `group` or `results` of null keeps the previous one. */
 export interface TestRunProgressUpdate extends TestRunProgress {
@@ -172,7 +172,7 @@ export const cancelTestRun = defineLogCommand({
     if (run.cancelledBy !== null) return DONE;
     if (!run.isOpen) return refuse('alreadyFinal', `the test run has already ended as ${run.state}`);
     const { at } = changes.now;
-    putTestRun(changes, {
+    putAdvancedRun(changes, {
       ...run,
       state: 'interrupted',
       problem: null,
@@ -266,7 +266,7 @@ function recordProgress(changes: ChangeSet, run: TestRunRecord, progress: TestRu
   const end =
     run.cancelledBy === null && ({ state: result ?? 'running', finishedAt: result === null ? null : now.at } as const);
   const latest = { group, counts, openTests, results: results ?? run.results, problem };
-  putTestRun(changes, { ...run, ...latest, ...end, isOpen: result === null, changedAt: now.at });
+  putAdvancedRun(changes, { ...run, ...latest, ...end, isOpen: result === null, changedAt: now.at });
   if (run.cancelledBy !== null && group !== run.group) cancelTestWorkers(changes, group, run.cancelledBy);
   return DONE;
 }

@@ -1,6 +1,7 @@
 import type { JobId } from '../../../src/base/ids.ts';
 import { nameKey } from '../../../src/content/content-name.ts';
 import type { ChangeSet } from '../../../src/state/index.ts';
+import { taintWithAncestors } from '../../../src/state/layer.ts';
 import { asLost, nameOfResults, type TestRunRecord } from '../rules/test-run.ts';
 import { TestRunTables } from './tables.ts';
 
@@ -8,6 +9,14 @@ import { TestRunTables } from './tables.ts';
 export function putTestRun(changes: ChangeSet, run: TestRunRecord): void {
   changes.put(changes.state.of(TestRunTables).testRuns, run.id, run);
   noteAtJob(changes, run);
+}
+
+/** Stores a run that may have ended. Without a verdict, its job is not reused, because its script may go on regardless. */
+export function putAdvancedRun(changes: ChangeSet, run: TestRunRecord): void {
+  putTestRun(changes, run);
+  const job = run.job === null ? undefined : changes.state.jobs.get(run.job.id);
+  const lacksVerdict = run.state !== 'running' && run.state !== 'passed' && run.state !== 'failed';
+  if (lacksVerdict && job?.plan.project === run.project) taintWithAncestors(changes, job);
 }
 
 /** Removes a run and releases its results. */
@@ -21,7 +30,7 @@ export function removeTestRun(changes: ChangeSet, run: TestRunRecord): void {
 /** Handles a run that has reached its `dueTimeOf`: a running one is marked as lost, and any other is removed. */
 export function expireTestRun(changes: ChangeSet, id: string): void {
   const run = changes.state.of(TestRunTables).testRuns.get(id);
-  if (run?.state === 'running') putTestRun(changes, asLost(run, 'its program stopped reporting', changes.now.at));
+  if (run?.state === 'running') putAdvancedRun(changes, asLost(run, 'its program stopped reporting', changes.now.at));
   else if (run !== undefined) removeTestRun(changes, run);
 }
 

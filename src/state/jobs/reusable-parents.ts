@@ -67,7 +67,7 @@ export function accountForStranger(changes: ChangeSet, { plan, submittedBy }: Jo
 }
 
 /** Taints a job and its unfinished ancestors, because they may have used its result. */
-function taintWithAncestors(changes: ChangeSet, job: Job | undefined): void {
+export function taintWithAncestors(changes: ChangeSet, job: Job | undefined): void {
   if (job === undefined) return;
   const marked = tainted(job);
   if (marked !== job) changes.putJob(job, { ...marked, index: changes.now.index });

@@ -15,9 +15,13 @@ export interface Omitted {
   readonly reason: 'secret' | 'large' | 'rebuilt';
 }
 
-/** Matches reports, and the state that tools keep and can create again. */
-const TOOL_STATE =
-  /^(?:\.(?:git|hg|svn|jj|idea|vscode|DS_Store|quorate.*|(?:pytest|mypy|ruff)_cache|tox|nox|gradle|turbo|nyc_output|coverage(?:\..*)?)|__pycache__|htmlcov|lcov-report|test-results|playwright-report|.*\.(?:swp|tsbuildinfo))$/;
+/** Matches the names of repositories and caches, which are no sources even if git does not ignore them. */
+export const TOOL_CACHES =
+  /^(?:\.(?:git|hg|svn|jj|quorate(?:-.*)?|(?:pytest|mypy|ruff)_cache|tox|nox|gradle|turbo)|__pycache__)$/;
+const REPORTS_AND_SETTINGS =
+  /^(?:\.(?:idea|vscode|DS_Store|quorate.*|nyc_output|coverage(?:\..*)?)|htmlcov|lcov-report|test-results|playwright-report|.*\.(?:swp|tsbuildinfo))$/;
+/** Matches the names of reports, and of the state that tools keep and can create again. */
+const TOOL_STATE = new RegExp(`${TOOL_CACHES.source}|${REPORTS_AND_SETTINGS.source}`);
 /** Matches the caches of Vite. A copy cannot use them, because their keys contain the folder of the project. */
 const VITE_CACHE = /\/\.(?:vite|vite-temp|vitest-cache)$/;
 
@@ -37,8 +41,8 @@ const SECRET_TEXT =
 /** The size of the largest file that is searched for secrets. Larger files are data, not settings. */
 const SETTINGS_BYTES = 64 * 1024;
 
-/** Returns the topmost files and folders that are not among the `sources`, without the state of tools. */
-export function findIgnored(root: string, sources: readonly ScannedEntry[]): readonly string[] {
+/** Returns the topmost files and folders that are not among the `sources`, except those with a `skipped` name. */
+export function findIgnored(root: string, sources: readonly ScannedEntry[], skipped = TOOL_STATE): readonly string[] {
   // This map has the names of the sources and of the folders above them, by the path of their folder.
   const known = new Map([['', new Set<string>()]]);
   const add = (path: string): void => {
@@ -47,19 +51,28 @@ export function findIgnored(root: string, sources: readonly ScannedEntry[]): rea
     if (!known.has(folder)) add(folder);
     known.getOrInsertComputed(folder, () => new Set()).add(path.slice(slash + 1));
   };
-  for (const { path } of sources) add(path);
+  for (const { kind, path } of sources) {
+    add(path);
+    // A folder may have replaced a committed file, and then none of its contents is a source.
+    if (kind === 'directory' && !known.has(path)) known.set(path, new Set());
+  }
   return [...known].flatMap(([folder, names]) =>
     entriesOrNone(join(root, folder))
-      .filter(({ name }) => !names.has(name) && !TOOL_STATE.test(name))
+      .filter(({ name }) => !names.has(name) && !skipped.test(name))
       .map(({ name }) => join(folder, name)),
   );
 }
 
 /**
- * Yields a path and all that can be read below it, without the state of tools.
+ * Yields a path and all that can be read below it, except what has a `skipped` name.
  * @param source the real location of the path
  */
-export function* walkReadable(root: string, path: string, source = `${root}/${path}`): Generator<ScannedEntry, void> {
+export function* walkReadable(
+  root: string,
+  path: string,
+  source = `${root}/${path}`,
+  skipped = TOOL_STATE,
+): Generator<ScannedEntry, void> {
   try {
     const entry = describeAt(source, path);
     if (entry.kind === 'file') accessSync(source, constants.R_OK);
@@ -70,7 +83,7 @@ export function* walkReadable(root: string, path: string, source = `${root}/${pa
     return;
   }
   for (const { name } of entriesOrNone(source))
-    if (!TOOL_STATE.test(name)) yield* walkReadable(root, join(path, name), `${source}/${name}`);
+    if (!skipped.test(name)) yield* walkReadable(root, join(path, name), `${source}/${name}`, skipped);
 }
 
 /** Returns the entries of those paths that fit into the limits, each and together. The smallest are chosen first. */

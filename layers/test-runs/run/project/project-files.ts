@@ -17,6 +17,7 @@ import {
   includedPath,
   isLikelySecret,
   type Omitted,
+  TOOL_CACHES,
   walkReadable,
   ignoredEntriesWithinLimits,
 } from './ignored-files.ts';
@@ -103,7 +104,7 @@ export async function findProjectFiles(request: ProjectFilesRequest): Promise<Pr
   const checkout = foldersFrom(root).find(isListedCheckout);
   const listing = checkout !== undefined ? entriesInListedCheckout(checkout, root) : folderRepository(root).entries();
   const [tracked, launched] = await Promise.all([listing, findLaunchedEnvironment(request)]);
-  const ignored = findIgnored(root, tracked);
+  const ignored = checkout === undefined ? findIgnored(root, tracked) : findIgnored(root, tracked, TOOL_CACHES);
   const results = request.results === undefined ? null : relative(root, real(request.results));
   const environments = environmentsToCopy(request, launched);
   const { folders, files } = namedPaths(request, ignored, environments);
@@ -178,7 +179,7 @@ export function findNamedFiles(request: ProjectFilesRequest): ProjectFiles {
 
 /**
  * Chooses the ignored files that workers get: all except what they build, what is too large, and likely secrets.
- * @param mayBeSources set if git might not ignore them, so that none may be left out for its size
+ * @param mayBeSources set if git might not ignore them, so that none may be left out for its size, or as a report
  */
 function chooseIgnored(
   request: ProjectFilesRequest,
@@ -202,7 +203,7 @@ function chooseIgnored(
   const asked = isPreparedThere ? [] : installed.filter((path) => !/^(?:\.\.(?:\/|$)|$)/.test(path));
   const whole = asked.filter((path) => !isInstalled(root, path));
   const fitting = mayBeSources
-    ? new Map(other.map((path) => [path, [...walkReadable(root, path)]]))
+    ? new Map(other.map((path) => [path, [...walkReadable(root, path, join(root, path), TOOL_CACHES)]]))
     : ignoredEntriesWithinLimits(root, other);
   const found = [
     ...[...fitting.values()].flat(),

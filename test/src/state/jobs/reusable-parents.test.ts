@@ -20,6 +20,7 @@ import {
   TestReplica,
 } from '../../builders.ts';
 import { NO_FACTS, resultKey } from '../../reuse-builders.ts';
+import { createTestRun, updateTestRun } from '../../test-run-builders.ts';
 
 const TAG = 'team/app:1';
 const PINNED = `${TAG}@sha256:${'a'.repeat(64)}`;
@@ -123,6 +124,19 @@ it('a job gets no child before its look-up', () => {
   const { replica } = family({}, {});
   replica.local(submit(3, { spec: { reuse: {} } }));
   expect(replica.local(submit(4, { spec: { parent: jobId(3) } }))).toMatchObject([{ ok: false, code: 'wrongState' }]);
+});
+
+it.each([
+  [updateTestRun('a', 1, { result: 'passed' }), null],
+  [updateTestRun('a', 1, { result: 'failed' }), null],
+  [updateTestRun('a', 1, { result: 'incomplete' }), 'tainted'],
+  [updateTestRun('a', 1, { result: 'interrupted' }), 'tainted'],
+  [{ kind: 'cancelTestRun', id: 'a' } as const, 'tainted'],
+])('a test run without a verdict taints its job (%#)', (end, expected) => {
+  const { replica } = family({}, {});
+  const create = createTestRun('a', { job: { id: jobId(1), attempt: 1 } });
+  expect(replica.local(create, end)).toMatchObject([{ ok: true }, { ok: true }]);
+  expect(whyNotReusable(replica.job(1))).toBe(expected);
 });
 
 it('a grandchild taints a job', () => {

@@ -21,6 +21,7 @@ import { ToolVersions } from '../../../../../layers/test-runs/run/project/tool-v
 import { LIMITS } from '../../../../../src/base/limits.ts';
 import { listWorkFolder } from '../../../../../layers/test-runs/run/project/work-folder.ts';
 import type { WorkerSettings } from '../../../../../layers/test-runs/run/settings/settings.ts';
+import { CHECKOUT_LIST_SUFFIX } from '../../../../../src/jobs/listed-checkout.ts';
 import { projectFolder } from '../../../../support/workloads/project-folder.ts';
 
 const { signal } = new AbortController();
@@ -412,4 +413,14 @@ describe('a worker on a cluster', () => {
       expect.stringContaining('time zone +0900'),
     ]);
   });
+});
+
+it('a job that lists its inputs uploads all that it has added, except caches', async () => {
+  const added = ['.quoraterc', 'replaced/test_a.py', 'sub/test-results/a.txt', 'test-results/a.txt'];
+  const { open } = await machineWith({
+    [`app${CHECKOUT_LIST_SUFFIX}`]: './replaced\0',
+    ...Object.fromEntries([...added, '__pycache__/a.pyc'].map((path) => [`app/${path}`, ''])),
+  });
+  const { inWorker } = await open('app');
+  expect(await inWorker('cd project; find . -type f | sort')).toBe(added.map((path) => `./${path}\n`).join(''));
 });
