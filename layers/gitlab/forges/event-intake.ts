@@ -20,6 +20,7 @@ import {
   commitKey,
   type EventWithRef,
   isOfForge,
+  isPushOfBranch,
   type RepositoryEvent,
 } from '../rules/forges/repository-event.ts';
 import type { VariableValues } from '../rules/job/variables.ts';
@@ -41,7 +42,7 @@ export class EventIntake {
   readonly #context: ForgeContext;
   readonly #id: string;
   readonly #pause: Pause;
-  /** The events about which the forge has not answered. Each pauses for longer, so that it cannot hold up the others. */
+  /** The events about which the forge has not answered. Each has a pause of its own. */
   readonly #failing = new Map<string, Pause>();
   /** When all refs are next compared with the forge. A new leader does that at once. */
   #pollAt = -Infinity;
@@ -101,16 +102,12 @@ export class EventIntake {
 
   /** Returns the event whose turn it is. Failing events come last, and take turns with a comparison that is due. */
   #nextReceived(): EventWithRef | undefined {
-    const received = this.#tables.repositoryEvents.by.received.of(this.#id);
-    const find = (isNext: (id: string) => boolean): EventWithRef | undefined =>
-      received
-        .from()
-        .filter(hasRef)
-        .find(({ id }) => isNext(id));
-    const untried = find((id) => !this.#failing.has(id));
-    if (untried !== undefined) return untried;
-    if (this.#hasExamined && this.#context.monotonicNow() >= this.#pollAt) return undefined;
-    return find((id) => this.#failing.get(id)?.isOver === true);
+    const received = this.#tables.repositoryEvents.by.received.of(this.#id).from().filter(hasRef);
+    const [next] = Pause.inTurn(received, ({ id }) => this.#failing.get(id));
+    const pause = next && this.#failing.get(next.id);
+    if (pause === undefined) return next;
+    const isTurnOfPoll = this.#hasExamined && this.#context.monotonicNow() >= this.#pollAt;
+    return pause.isOver && !isTurnOfPoll ? next : undefined;
   }
 
   /** Returns an event whose job has ended without a pipeline. */
@@ -142,6 +139,7 @@ export class EventIntake {
       current: seen?.position ?? null,
       head: head && { ...head, event: previous?.id ?? null },
       isSourceOfRequest: isSourceOfRequest(replica.state, event),
+      awaitsApproval: previous?.stage.kind === 'needsApproval',
       isRepeated: ofCommit.some(({ id, ref }) => id !== event.id && ref === event.ref),
     });
     if (judgement.kind === 'end') {
@@ -231,7 +229,8 @@ export class EventIntake {
 
   /**
    * Whether an event is of a fork, or could deploy an old version because nobody is known to have pushed its commit now.
-   * Either only a pull request asks for that, or the ref has gone back without a delivery, as after a restore of the forge.
+   * Either only a pull request asks for that, or the ref has appeared or gone back without a delivery, as after a restore
+   * of the forge.
    * @throws OutsideFailure
    */
   async #needsApproval(
@@ -245,9 +244,12 @@ export class EventIntake {
     if (event.isApproved) return false;
     if (trust !== 'protected' || !isOfForge(event)) return trust === 'fork';
     if (head?.commit === commit) return lacksEvent(replica.state, head);
-    if (event.cause !== 'poll') return false;
+    const isBranch = parseRef(event.ref).kind === 'branch';
+    if (isPushOfBranch(event) || (!isBranch && event.cause === 'delivery')) return false;
     if (head !== undefined) return !(await forges.clientOf(repository).contains(commit, head.commit, signal));
-    // A deleted ref may have come back.
+    // Gitea lets every writer rename a branch to a protected name, and then delivers no push.
+    if (isBranch) return true;
+    // A deleted tag may have come back.
     const earlier = this.#tables.repositoryEvents.by.commit.of(commitKey({ repository: this.#id, commit })).from();
     return earlier.some(({ ref, stage }) => ref === event.ref && stage.kind === 'started');
   }

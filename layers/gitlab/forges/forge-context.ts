@@ -22,8 +22,10 @@ export const FORGE_TIMES = {
   reviewMs: 250,
   /** How often the leader compares all refs of a repository with the forge. */
   pollMs: 60_000,
-  /** How long after its last change a commit's statuses are read back. A request of a former leader may arrive late. */
+  /** How long after its last change a commit's statuses are read back. */
   verifyMs: 10_000,
+  /** How long the forge may take to store a status whose request has failed, or was sent by a former leader. */
+  doubtMs: 5 * 60_000,
   /** How long the statuses of a commit that the forge may have deleted are posted again. */
   giveUpMs: 24 * 60 * 60 * 1000,
   /** The pauses after failures. */

@@ -23,6 +23,11 @@ export class OutsideFailure extends Error {
     this.status = status;
     this.pauseMs = pauseMs;
   }
+
+  /** Whether the request is known to have had no effect. */
+  get isRefusal(): boolean {
+    return this.status !== null && this.status < 500;
+  }
 }
 
 /** An answer has more than `forgeAnswerBytes`. */

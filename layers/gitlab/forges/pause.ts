@@ -17,6 +17,16 @@ export class Pause {
     return this.#now() >= this.#until;
   }
 
+  /** Sorts work so that what has never failed comes first, and then what has been due for longest. None can starve. */
+  static inTurn<Work>(all: Iterable<Work>, pauseOf: (work: Work) => Pause | undefined): readonly Work[] {
+    const dueAt = (work: Work): number => {
+      const pause = pauseOf(work);
+      return pause === undefined ? -Infinity : pause.#until;
+    };
+    // The difference of two equal infinities is NaN.
+    return Array.from(all).sort((a, b) => dueAt(a) - dueAt(b) || 0);
+  }
+
   /** @param factor how much longer than usual the pause is */
   begin({ pauseMs }: OutsideFailure, factor = 1): void {
     this.#until = this.#now() + Math.max(pauseMs, factor * backoffMs(this.#failures, FORGE_TIMES.retry));

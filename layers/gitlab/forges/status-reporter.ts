@@ -27,8 +27,10 @@ interface Progress {
   shown: readonly ShownStatus[] | null;
   /** Identifies the facts for which the statuses were last posted. */
   postedFor: string | null;
-  /** When the statuses are read back. It is infinite while the commit's pipelines run. */
+  /** When the statuses are read back. It is infinite while the commit's pipelines run, unless there is a doubt. */
   verifyAt: number;
+  /** Until when the statuses are read back repeatedly, because an earlier request may still replace them. */
+  doubtUntil: number;
   readonly pause: Pause;
   failure: OutsideFailure | null;
   /** Since when the forge has failed for this commit although it can be read. */
@@ -47,7 +49,7 @@ const COMMIT_MAY_BE_GONE: readonly unknown[] = [404, 500];
 export class StatusReporter {
   readonly #context: ForgeContext;
   readonly #id: string;
-  /** The pause of the whole repository. A commit that fails pauses for longer, so that it cannot hold up the others. */
+  /** The pause of the whole repository. Each commit that fails has one of its own too. */
   readonly #pause: Pause;
   readonly #commits = new Map<string, Progress>();
 
@@ -55,6 +57,8 @@ export class StatusReporter {
     this.#context = context;
     this.#id = repository;
     this.#pause = new Pause(context.monotonicNow);
+    // A former leader may have been posting these.
+    for (const commit of this.#unreported()) this.#doubt(this.#progressOf(commit));
   }
 
   get hasWork(): boolean {
@@ -64,7 +68,7 @@ export class StatusReporter {
   async work(signal: AbortSignal): Promise<void> {
     const unreported = new Set(this.#unreported());
     for (const commit of this.#commits.keys()) if (!unreported.has(commit)) this.#commits.delete(commit);
-    for (const commit of unreported) {
+    for (const commit of Pause.inTurn(unreported, (one) => this.#commits.get(one)?.pause)) {
       const repository = this.#tables.repositories.get(this.#id);
       if (repository === undefined || !this.#pause.isOver) break;
       if (this.#isDue(commit)) await this.#tryToReport(repository, commit, signal);
@@ -112,15 +116,24 @@ export class StatusReporter {
     });
   }
 
-  async #tryToReport(repository: Repository, commit: string, signal: AbortSignal): Promise<void> {
-    const progress = this.#commits.getOrInsertComputed(commit, () => ({
+  #progressOf(commit: string): Progress {
+    return this.#commits.getOrInsertComputed(commit, () => ({
       shown: null,
       postedFor: null,
       verifyAt: Infinity,
+      doubtUntil: -Infinity,
       pause: new Pause(this.#context.monotonicNow),
       failure: null,
       goneSince: null,
     }));
+  }
+
+  #doubt(progress: Progress): void {
+    progress.doubtUntil = this.#context.monotonicNow() + FORGE_TIMES.doubtMs;
+  }
+
+  async #tryToReport(repository: Repository, commit: string, signal: AbortSignal): Promise<void> {
+    const progress = this.#progressOf(commit);
     const facts = this.#factsOf(commit);
     try {
       await this.#report(repository, commit, { facts, progress }, signal);
@@ -142,7 +155,7 @@ export class StatusReporter {
       }
       progress.failure = error;
       progress.pause.begin(error, 2);
-      this.#pause.begin(error);
+      if (!isReadable) this.#pause.begin(error);
     }
   }
 
@@ -155,18 +168,28 @@ export class StatusReporter {
     const forge = this.#context.forges.clientOf(repository);
     const version = versionOf(facts);
     const isCheck = progress.postedFor === version;
+    const isInDoubt = this.#context.monotonicNow() < progress.doubtUntil;
     const overall = overallStatus(facts, Date.now());
     const wanted = [...(overall === null ? [] : [overall]), ...(await this.#statusesOfJobs(facts, signal))];
     const shown = [...((isCheck ? null : progress.shown) ?? (await forge.statusesOf(commit, signal)))];
     const missing = missingStatuses(wanted, shown, isCheck ? ['state'] : ['state', 'description']);
-    if (isCheck && missing.length === 0) return await this.#noteReported(facts);
-    for (const status of missing) {
-      await forge.postStatus(commit, status, repository.clusterUrl, signal);
-      shown.push(status);
+    const isResting = facts.every(isAtRest);
+    if (isCheck && missing.length === 0 && isResting && !isInDoubt) return await this.#noteReported(facts);
+    try {
+      for (const status of missing) {
+        // A leader that was suspended must not replace what its successor has posted.
+        await this.#context.replica.barrier();
+        signal.throwIfAborted();
+        await forge.postStatus(commit, status, repository.clusterUrl, signal);
+        shown.push(status);
+      }
+    } catch (error) {
+      if (!(error instanceof OutsideFailure && error.isRefusal)) this.#doubt(progress);
+      throw error;
     }
     progress.shown = shown;
     progress.postedFor = version;
-    progress.verifyAt = facts.every(isAtRest) ? this.#context.monotonicNow() + FORGE_TIMES.verifyMs : Infinity;
+    progress.verifyAt = isResting || isInDoubt ? this.#context.monotonicNow() + FORGE_TIMES.verifyMs : Infinity;
   }
 
   async #statusesOfJobs(facts: readonly EventFacts[], signal: AbortSignal): Promise<readonly WantedStatus[]> {

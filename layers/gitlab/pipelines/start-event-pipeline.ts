@@ -4,7 +4,6 @@ import type { QuorateClient } from '../../../src/client/client.ts';
 import type { PipelineSettingsView } from '../api/pipeline-view.ts';
 import { constraintsOf, MIRROR_FOLDER, type Preparation } from '../rules/forges/preparation.ts';
 import { nameOfRepository, serverOfRepository } from '../rules/forges/repository.ts';
-import { Variables } from '../rules/job/variables.ts';
 import { formatProblem } from './config/problem.ts';
 import { planRun } from './plan-run.ts';
 import { isDaemonWarning } from './plan/daemon-warnings.ts';
@@ -21,8 +20,6 @@ import { startPipeline } from './start-pipeline.ts';
 import { variablesOfSettings } from './variables/project-variables.ts';
 
 export type EventOutcome = { readonly pipeline: string } | { readonly pipeline: null; readonly reason: string };
-
-const NO_LFS = 'files of Git LFS are not fetched; if jobs need only their pointers, set GIT_LFS_SKIP_SMUDGE to 1';
 
 /**
  * Fetches the commit of an event, and starts its pipeline. This is the work of the job of `preparation.ts`.
@@ -58,15 +55,11 @@ export async function startEventPipeline(
   }
 
   const refusal = new AbortController();
-  const wantsLfs = plan.jobs.some(
-    (job) => !/^(?:1|true)$/i.test(Variables.ofJob(source.request.variables, job).expand('$GIT_LFS_SKIP_SMUDGE')),
-  );
   // Nobody reads the warnings of a pipeline that has passed, so it does not start if it would leave something out.
   const judge = (message: string): void => {
     if (isMissingFileWarning(message) || isReleaseWarning(message))
       refusal.abort(new Rejection('invalidRequest', message));
     else if (!isLfsWarning(message)) warn(message);
-    else if (wantsLfs) refusal.abort(new Rejection('invalidRequest', NO_LFS));
   };
   for (const message of messages) judge(message);
   refusal.signal.throwIfAborted();

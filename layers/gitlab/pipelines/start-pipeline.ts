@@ -14,6 +14,7 @@ import { formatProblem, InvalidConfig, type ConfigProblem } from './config/probl
 import { isDaemonWarning } from './plan/daemon-warnings.ts';
 import { type JobVariableLookup, lookupIn } from './plan/job-checkout.ts';
 import type { PipelinePlan, PlanRequest } from './plan/plan.ts';
+import { isLfsWarning } from './project/check-out-files.ts';
 import { buildJobTrees, type CheckoutTrees, type TreesRequest } from './project/job-trees.ts';
 import type { Project } from './project/open-project.ts';
 import { PackCatalog } from './project/packs/pack-catalog.ts';
@@ -129,6 +130,7 @@ async function upload(
     detached,
     event,
     localChanges,
+    ...(event !== undefined && trees.warnings.some(isLfsWarning) && { lacksLfs: true }),
     clusterUrl,
     variables: { ...source.request.variables, project: [...concealed.variables, ...source.variables.secrets] },
     secrets: [...concealed.secrets.keys()],

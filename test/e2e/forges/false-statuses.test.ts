@@ -184,7 +184,7 @@ describe(
       }
     });
 
-    it('waits for approval if its protected branch goes back without a delivery, but not if it goes on', async () => {
+    it('waits for approval if its protected branch appears or goes back without a delivery, but not if it goes on', async () => {
       const repo = await connectNew(cluster(), gitea, 'rewound', { check: CHECK });
       const older = repo.copy.git('rev-parse', 'HEAD');
       for (const branch of ['main', 'stable', 'rewritten', 'deleted']) {
@@ -219,9 +219,16 @@ describe(
         'origin',
         ...Object.entries(moved).map(([name, to]) => `${to}:refs/heads/${name}`),
       );
+      repo.push('mine', { mine: '' });
+      await waitUntil('the new name', async () => {
+        await gitea.ask(`PATCH /repos/${repo.name}/branches/mine`, { name: 'Stable' });
+        return true;
+      });
       expect(await repo.verdictOf(repo.push('stable', { version: '2' }))).toBe('success');
       const waiting = (await repo.events()).filter(({ state }) => state === 'needsApproval');
-      expect(waiting.map(({ commit }) => commit).toSorted()).toEqual(Object.values(moved).toSorted());
+      expect(new Set(waiting.map(({ ref }) => ref))).toEqual(
+        new Set([...Object.keys(moved), 'Stable'].map((name) => `refs/heads/${name}`)),
+      );
     });
 
     it('is prepared again if its branch loses its protection meanwhile', { meta: { hasStuckJobs: true } }, async () => {
@@ -238,6 +245,23 @@ describe(
       const { spec } = await repo.client.jobs.get(second);
       await repo.client.jobs.cancel(second);
       expect(JSON.parse(spec.stdin!)).toMatchObject({ trust: 'unprotected' });
+    });
+
+    it('fails in each job that would get pointers instead of the files of LFS', async () => {
+      const repo = await connectNew(cluster(), gitea, 'pointers', {
+        variables: { GIT_LFS_SKIP_SMUDGE: '1' },
+        asks: { script: 'grep oid data.bin' },
+        bare: { script: 'true', variables: { GIT_LFS_SKIP_SMUDGE: '0', GIT_STRATEGY: 'none' } },
+        child: { trigger: { include: 'child.yml', strategy: 'depend', forward: { yaml_variables: false } } },
+      });
+      const commit = repo.push('main', {
+        '.gitattributes': '*.bin filter=lfs',
+        'data.bin': `version https://git-lfs.github.com/spec/v1\noid sha256:${'0'.repeat(64)}\nsize 5\n`,
+        'child.yml': JSON.stringify({ reads: { script: 'test -s data.bin' } }),
+      });
+      const verdicts = ['asks', 'bare', 'child'].map((job) => repo.verdictOf(commit, `quorate / ${job} (push)`));
+      expect(await Promise.all(verdicts)).toEqual(['success', 'success', 'failure']);
+      expect(await repo.logOf(commit)).toContain('files of Git LFS are not fetched');
     });
 
     it('fails for a release in a generated child', async () => {

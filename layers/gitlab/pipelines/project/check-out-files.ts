@@ -28,7 +28,8 @@ const MODES = { file: '100644', executable: '100755' };
 
 /** The size limit of a pointer file, from the specification of Git LFS. */
 const LFS_POINTER_BYTES = 1024;
-const LFS_POINTER = /^version \S+\n(?:.+\n)*?oid sha256:([\da-f]{64})\nsize (\d+)\n/;
+/** Git converts the line ends of a pointer if its attributes lack `-text`. */
+const LFS_POINTER = /^version \S+\r?\n(?:.+\r?\n)*?oid sha256:([\da-f]{64})\r?\nsize (\d+)\r?\n/;
 const ONLY_POINTER = 'jobs get only the LFS pointer of';
 const NOT_UTF8 = 'it is named in bytes that are not UTF-8';
 

@@ -67,6 +67,8 @@ export interface RunRecord extends PipelineRecord {
   readonly event?: string | undefined;
   /** Set if the run has files or commits that were not pushed. */
   readonly localChanges?: true | undefined;
+  /** Set if the sources of an event have pointers instead of the files of Git LFS. */
+  readonly lacksLfs?: true;
   /** The URL at which users reach the cluster, for `CI_PIPELINE_URL`. Records of earlier versions lack it. */
   readonly clusterUrl?: string | undefined;
 }

@@ -1,6 +1,6 @@
 import { describeRef } from '../../../../src/api/wording/describe-repository-event.ts';
 import { hasMoved, parseRef, type RefPosition, type RepositoryHead } from './repository.ts';
-import { type EventStage, type EventWithRef, isOfForge } from './repository-event.ts';
+import { type EventStage, type EventWithRef, isOfForge, isPushOfBranch } from './repository-event.ts';
 
 /** The characters of a ref's name that a reason has room for. */
 const REF_LENGTH = 160;
@@ -12,6 +12,8 @@ export interface RefFacts {
   readonly head: RepositoryHead | undefined;
   /** Whether the ref is the branch of an open pull request, which needs its jobs. */
   readonly isSourceOfRequest?: boolean;
+  /** Whether the event of the head waits for approval. */
+  readonly awaitsApproval?: boolean;
   /** Whether an earlier event has the same ref and commit. */
   readonly isRepeated: boolean;
 }
@@ -35,6 +37,8 @@ export function judgeEvent(event: EventWithRef, facts: RefFacts): Judgement {
     const kind = event.commit === null || (isRepeated && event.restartedBy === undefined) ? 'ignored' : 'superseded';
     return { kind: 'end', stage: { kind, reason }, isRefGone: current === null };
   }
+  // The comparison of refs has found this push before its delivery has arrived.
+  if (facts.awaitsApproval === true && isPushOfBranch(event)) return { kind: 'accept' };
   if (head?.event && head.event !== event.id && !hasMoved(head, current)) {
     const reason = `the ${name} has not changed since an earlier event`;
     return { kind: 'end', stage: { kind: 'ignored', reason }, isRefGone: false };

@@ -2,7 +2,7 @@ import type { GroupId, JobId } from '../../../../src/base/ids.ts';
 import type { Timestamp } from '../../../../src/base/time.ts';
 import type { RefTrust } from '../../../../src/jobs/ref-trust.ts';
 import type { VariableValues } from '../job/variables.ts';
-import type { RefPosition } from './repository.ts';
+import { parseRef, type RefPosition } from './repository.ts';
 
 /**
  * An event is a reason to look at one ref of a connected repository. It passes through these stages:
@@ -72,6 +72,11 @@ const UNTESTED: readonly EventStage['kind'][] = ['received', 'needsApproval', 'p
 /** Returns whether the event stands for a change at the forge. Only such events move heads and have statuses. */
 export function isOfForge({ cause }: Pick<RepositoryEvent, 'cause'>): boolean {
   return cause === 'delivery' || cause === 'poll';
+}
+
+/** Returns whether the forge has said that somebody has pushed a commit to a branch. A deletion names no commit. */
+export function isPushOfBranch({ cause, ref, commit }: EventWithRef): boolean {
+  return cause === 'delivery' && commit !== null && parseRef(ref).kind === 'branch';
 }
 
 /** Returns whether the event counts for the statuses of its commit. */

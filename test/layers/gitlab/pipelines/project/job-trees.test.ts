@@ -120,10 +120,14 @@ describe('the files of a job', () => {
     expect(state()).toEqual(before);
   });
 
-  it('have the contents of files in LFS, or a warning', async () => {
+  it.each(['', 'text eol=crlf'])('have the contents of files in LFS, or a warning: %s', async (attributes) => {
     const id = hash('sha256', 'large');
     const pointer = (oid: string) => `version https://git-lfs.github.com/spec/v1\noid sha256:${oid}\nsize 5\n`;
-    const files = { '.gitattributes': '*.bin filter=lfs', 'a.bin': pointer(id), 'b.bin': pointer('0'.repeat(64)) };
+    const files = {
+      '.gitattributes': `*.bin filter=lfs ${attributes}`,
+      'a.bin': pointer(id),
+      'b.bin': pointer('0'.repeat(64)),
+    };
     const { path, commit, write } = await repository({ ...files, plain: pointer(id) });
     commit();
     write({ [`.git/lfs/objects/${id.slice(0, 2)}/${id.slice(2, 4)}/${id}`]: 'large' });

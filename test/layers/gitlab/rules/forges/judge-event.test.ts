@@ -21,6 +21,10 @@ it('starts nothing for a repeated, late or invented delivery', () => {
   expect(judge(3, { current: null })).toMatchObject({ kind: 'end', isRefGone: true });
 });
 
+it('runs a push that has waited for approval only because its delivery was late', () => {
+  expect(judge(2, { awaitsApproval: true })).toMatchObject({ kind: 'accept' });
+});
+
 it('runs a draft again once it is ready', () => {
   const head = { commit: commitId(2), event: 'earlier', isDraft: true } as RepositoryHead;
   expect(judge(2, { head })).toMatchObject({ kind: 'accept' });
