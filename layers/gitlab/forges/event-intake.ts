@@ -19,8 +19,8 @@ import {
   baseOfPush,
   commitKey,
   type EventWithRef,
+  isDeliveredPush,
   isOfForge,
-  isPushOfBranch,
   type RepositoryEvent,
 } from '../rules/forges/repository-event.ts';
 import type { VariableValues } from '../rules/job/variables.ts';
@@ -46,13 +46,13 @@ export class EventIntake {
   readonly #failing = new Map<string, Pause>();
   /** When all refs are next compared with the forge. A new leader does that at once. */
   #pollAt = -Infinity;
-  /** Whether the last turn went to an event. */
-  #hasExamined = false;
+  #pollTriedAt: number;
 
   constructor(context: ForgeContext, repository: string) {
     this.#context = context;
     this.#id = repository;
     this.#pause = new Pause(context.monotonicNow);
+    this.#pollTriedAt = context.monotonicNow();
   }
 
   get hasWork(): boolean {
@@ -72,10 +72,10 @@ export class EventIntake {
         continue;
       }
       const received = this.#nextReceived();
-      this.#hasExamined = received !== undefined;
       try {
         if (received !== undefined) await this.#examine(repository, received, signal);
         else {
+          this.#pollTriedAt = monotonicNow();
           const forge = forges.clientOf(repository);
           const { commits } = await forge.listRefs(BRANCHES_AND_TAGS, signal);
           // Trust is withdrawn even if the pull requests cannot be read.
@@ -100,14 +100,13 @@ export class EventIntake {
     return this.#context.replica.state.of(GitlabTables);
   }
 
-  /** Returns the event whose turn it is. Failing events come last, and take turns with a comparison that is due. */
+  /** Returns the event whose turn it is. Failing events come last, and no stream of events holds up the comparison. */
   #nextReceived(): EventWithRef | undefined {
+    const now = this.#context.monotonicNow();
+    if (now >= this.#pollAt && now >= this.#pollTriedAt + FORGE_TIMES.pollMs) return undefined;
     const received = this.#tables.repositoryEvents.by.received.of(this.#id).from().filter(hasRef);
     const [next] = Pause.inTurn(received, ({ id }) => this.#failing.get(id));
-    const pause = next && this.#failing.get(next.id);
-    if (pause === undefined) return next;
-    const isTurnOfPoll = this.#hasExamined && this.#context.monotonicNow() >= this.#pollAt;
-    return pause.isOver && !isTurnOfPoll ? next : undefined;
+    return next !== undefined && this.#failing.get(next.id)?.isOver !== false ? next : undefined;
   }
 
   /** Returns an event whose job has ended without a pipeline. */
@@ -139,7 +138,7 @@ export class EventIntake {
       current: seen?.position ?? null,
       head: head && { ...head, event: previous?.id ?? null },
       isSourceOfRequest: isSourceOfRequest(replica.state, event),
-      awaitsApproval: previous?.stage.kind === 'needsApproval',
+      isProtectedBranch: seen?.trust === 'protected' && parseRef(event.ref).kind === 'branch',
       isRepeated: ofCommit.some(({ id, ref }) => id !== event.id && ref === event.ref),
     });
     if (judgement.kind === 'end') {
@@ -150,9 +149,11 @@ export class EventIntake {
     assert(seen !== null, 'an accepted ref exists');
     await this.#includeSourceBranch(seen);
     const variables = { ...(await this.#openRequestsOf(repository, event, seen, signal)), ...seen.variables };
-    const step: EventStep = (await this.#needsApproval(repository, event, seen, head, signal))
-      ? { kind: 'awaitApproval', position: seen.position }
-      : this.#preparingStep(repository, event, { ...seen, variables }, head);
+    const isDoubted = await this.#isDoubted(repository, event, seen, head, signal);
+    const step: EventStep =
+      isDoubted || this.#needsApproval(event, seen, head)
+        ? { kind: 'awaitApproval', position: seen.position, isDoubted }
+        : this.#preparingStep(repository, event, { ...seen, variables }, head);
     await this.#advance(event, head?.event ?? null, step);
     const untested = findUntestedRefs(replica.state, this.#id);
     if (untested.some(({ commit }) => commit === seen.position.commit)) this.#pollAt = -Infinity;
@@ -227,28 +228,30 @@ export class EventIntake {
     };
   }
 
+  /** Whether an event is of a fork, or could deploy an old commit for which only a pull request asks. */
+  #needsApproval(event: EventWithRef, { trust, position }: SeenRef, head: RepositoryHead | undefined): boolean {
+    if (event.isApproved) return false;
+    if (trust !== 'protected' || !isOfForge(event)) return trust === 'fork';
+    return head?.commit === position.commit && lacksEvent(this.#context.replica.state, head);
+  }
+
   /**
-   * Whether an event is of a fork, or could deploy an old version because nobody is known to have pushed its commit now.
-   * Either only a pull request asks for that, or the ref has appeared or gone back without a delivery, as after a restore
-   * of the forge.
+   * Whether a protected ref has appeared or gone back without a delivery, as after a restore of the forge.
    * @throws OutsideFailure
    */
-  async #needsApproval(
+  async #isDoubted(
     repository: Repository,
     event: EventWithRef,
     { trust, position: { commit } }: SeenRef,
     head: RepositoryHead | undefined,
     signal: AbortSignal,
   ): Promise<boolean> {
-    const { replica, forges } = this.#context;
-    if (event.isApproved) return false;
-    if (trust !== 'protected' || !isOfForge(event)) return trust === 'fork';
-    if (head?.commit === commit) return lacksEvent(replica.state, head);
-    const isBranch = parseRef(event.ref).kind === 'branch';
-    if (isPushOfBranch(event) || (!isBranch && event.cause === 'delivery')) return false;
-    if (head !== undefined) return !(await forges.clientOf(repository).contains(commit, head.commit, signal));
+    if (trust !== 'protected' || event.isApproved || !isOfForge(event) || isDeliveredPush(event)) return false;
+    if (head?.commit === commit) return head.isDoubted === true;
+    if (head !== undefined)
+      return !(await this.#context.forges.clientOf(repository).contains(commit, head.commit, signal));
     // Gitea lets every writer rename a branch to a protected name, and then delivers no push.
-    if (isBranch) return true;
+    if (parseRef(event.ref).kind === 'branch') return true;
     // A deleted tag may have come back.
     const earlier = this.#tables.repositoryEvents.by.commit.of(commitKey({ repository: this.#id, commit })).from();
     return earlier.some(({ ref, stage }) => ref === event.ref && stage.kind === 'started');

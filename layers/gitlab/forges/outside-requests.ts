@@ -25,7 +25,7 @@ export class OutsideFailure extends Error {
   }
 
   /** Whether the request is known to have had no effect. */
-  get isRefusal(): boolean {
+  get hadNoEffect(): boolean {
     return this.status !== null && this.status < 500;
   }
 }

@@ -17,7 +17,7 @@ export class Pause {
     return this.#now() >= this.#until;
   }
 
-  /** Sorts work so that what has never failed comes first, and then what has been due for longest. None can starve. */
+  /** Sorts work so that what has never failed comes first, and then what has been due for longest. */
   static inTurn<Work>(all: Iterable<Work>, pauseOf: (work: Work) => Pause | undefined): readonly Work[] {
     const dueAt = (work: Work): number => {
       const pause = pauseOf(work);

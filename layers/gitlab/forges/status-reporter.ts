@@ -51,14 +51,14 @@ export class StatusReporter {
   readonly #id: string;
   /** The pause of the whole repository. Each commit that fails has one of its own too. */
   readonly #pause: Pause;
+  readonly #startedAt: number;
   readonly #commits = new Map<string, Progress>();
 
   constructor(context: ForgeContext, repository: string) {
     this.#context = context;
     this.#id = repository;
     this.#pause = new Pause(context.monotonicNow);
-    // A former leader may have been posting these.
-    for (const commit of this.#unreported()) this.#doubt(this.#progressOf(commit));
+    this.#startedAt = context.monotonicNow();
   }
 
   get hasWork(): boolean {
@@ -68,6 +68,9 @@ export class StatusReporter {
   async work(signal: AbortSignal): Promise<void> {
     const unreported = new Set(this.#unreported());
     for (const commit of this.#commits.keys()) if (!unreported.has(commit)) this.#commits.delete(commit);
+    // A former leader may have been posting these. A new one knows all of them only now, after its barrier.
+    if (this.#context.monotonicNow() < this.#startedAt + FORGE_TIMES.verifyMs)
+      for (const commit of unreported) this.#doubt(this.#progressOf(commit));
     for (const commit of Pause.inTurn(unreported, (one) => this.#commits.get(one)?.pause)) {
       const repository = this.#tables.repositories.get(this.#id);
       if (repository === undefined || !this.#pause.isOver) break;
@@ -142,12 +145,15 @@ export class StatusReporter {
       progress.pause.reset();
       this.#pause.reset();
     } catch (error) {
+      // GitHub answers with 404 if a token may read a commit, but not write its statuses.
+      const lacksPermission = progress.shown !== null && error instanceof OutsideFailure && error.status === 404;
       // The forge may have stored a status although the request has failed.
       progress.shown = null;
       progress.postedFor = null;
       if (!(error instanceof OutsideFailure) || signal.aborted) throw error;
-      const isReadable = repository.problems.reading === null && COMMIT_MAY_BE_GONE.includes(error.status);
-      progress.goneSince = isReadable ? (progress.goneSince ?? this.#context.monotonicNow()) : null;
+      const mayBeGone =
+        repository.problems.reading === null && !lacksPermission && COMMIT_MAY_BE_GONE.includes(error.status);
+      progress.goneSince = mayBeGone ? (progress.goneSince ?? this.#context.monotonicNow()) : null;
       const isGone = this.#context.monotonicNow() - (progress.goneSince ?? Infinity) > FORGE_TIMES.giveUpMs;
       if (error.status === UNPROCESSABLE || isGone) {
         this.#context.logger.warn({ url: repository.url, commit }, 'the forge accepts no status for a commit');
@@ -155,7 +161,7 @@ export class StatusReporter {
       }
       progress.failure = error;
       progress.pause.begin(error, 2);
-      if (!isReadable) this.#pause.begin(error);
+      if (!mayBeGone) this.#pause.begin(error);
     }
   }
 
@@ -172,6 +178,7 @@ export class StatusReporter {
     const overall = overallStatus(facts, Date.now());
     const wanted = [...(overall === null ? [] : [overall]), ...(await this.#statusesOfJobs(facts, signal))];
     const shown = [...((isCheck ? null : progress.shown) ?? (await forge.statusesOf(commit, signal)))];
+    progress.shown = shown;
     const missing = missingStatuses(wanted, shown, isCheck ? ['state'] : ['state', 'description']);
     const isResting = facts.every(isAtRest);
     if (isCheck && missing.length === 0 && isResting && !isInDoubt) return await this.#noteReported(facts);
@@ -184,10 +191,9 @@ export class StatusReporter {
         shown.push(status);
       }
     } catch (error) {
-      if (!(error instanceof OutsideFailure && error.isRefusal)) this.#doubt(progress);
+      if (!(error instanceof OutsideFailure && error.hadNoEffect)) this.#doubt(progress);
       throw error;
     }
-    progress.shown = shown;
     progress.postedFor = version;
     progress.verifyAt = isResting || isInDoubt ? this.#context.monotonicNow() + FORGE_TIMES.verifyMs : Infinity;
   }

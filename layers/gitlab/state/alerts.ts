@@ -1,6 +1,7 @@
 import { isCount, isKeyPart, isString, orNull, textUpTo } from '../../../src/base/checks.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { FinalJob } from '../../../src/jobs/job.ts';
+import { nameOfSchedule, type Schedule } from '../../../src/schedules/schedule.ts';
 import type { ChangeSet, ClusterState } from '../../../src/state/index.ts';
 import { defineLogCommand, DONE } from '../../../src/state/layer.ts';
 import { headKey } from '../rules/forges/repository.ts';
@@ -84,6 +85,19 @@ export function noteScheduledResult(changes: ChangeSet, { id, schedule, plan, st
     createdAt: submittedAt,
     name: `schedule ${schedule.name} of ${plan.project}`,
     page: `jobs/${id}`,
+  });
+}
+
+/** A schedule whose job cannot be submitted has failed too, as it does after its owner's token has expired. */
+export function noteRefusedFiring(changes: ChangeSet, schedule: Schedule): void {
+  const { name, project } = nameOfSchedule(schedule);
+  noteResult(changes, {
+    project,
+    subject: name,
+    hasFailed: true,
+    createdAt: changes.now.at,
+    name: `the start of schedule ${name} of ${project}`,
+    page: `schedules/${encodeURIComponent(name)}?project=${project}`,
   });
 }
 

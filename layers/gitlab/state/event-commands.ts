@@ -163,6 +163,11 @@ function addEvent(changes: ChangeSet, id: string, event: NewEvent): CommandResul
   const known = repositoryEvents.get(event.id);
   if (known !== undefined)
     return known.repository === id ? { ok: true, existed: true } : refuse('conflict', 'the id is already in use');
+  // Any reader can cause deliveries by editing a pull request. Of two equal ones, the second has not been examined yet.
+  const isEqual = ({ cause, ref, commit }: RepositoryEvent): boolean =>
+    cause === 'delivery' && ref === event.ref && commit === event.commit;
+  if (event.cause === 'delivery' && repositoryEvents.by.received.of(id).from().filter(isEqual).toArray().length >= 2)
+    return DONE;
   const limit = { name: 'repositoryBacklog', value: LIMITS.repositoryBacklog };
   if (event.stage.kind === 'received' && repositoryEvents.by.received.of(id).size >= limit.value)
     return refuseOver('tooManyRequests', limit, `${limit.value} events of the repository wait (${limit.name})`);
@@ -170,7 +175,7 @@ function addEvent(changes: ChangeSet, id: string, event: NewEvent): CommandResul
   return DONE;
 }
 
-/** Lets the commit of a fork run, or an old commit of a protected ref. */
+/** Lets the commit of a fork run, or an old or doubted commit of a protected ref. */
 export const approveRepositoryEvent = defineLogCommand({
   kind: 'approveRepositoryEvent',
   fields: { event: isKeyPart },
@@ -221,7 +226,7 @@ const ACCEPTED_FIELDS = { position: shape(POSITION_FIELDS) };
 const isStep = variants({
   /** The event starts no pipeline. With `isRefGone`, the head of its ref is removed. */
   end: { stage: shape({ kind: oneOf('ignored', ...EVENT_ENDS), reason: isName }), isRefGone: isBoolean },
-  awaitApproval: ACCEPTED_FIELDS,
+  awaitApproval: { ...ACCEPTED_FIELDS, isDoubted: isBoolean },
   prepare: { ...ACCEPTED_FIELDS, trust: oneOf(...REF_TRUSTS), job: isNewJobId, spec: isSpec },
 });
 export type EventStep = Checked<typeof isStep>;
@@ -276,7 +281,8 @@ function endApprovalOfBranch(changes: ChangeSet, { repository, branches }: Repos
   const branch = { repository, ref: `refs/heads/${branches.source}` };
   const head = repositoryHeads.get(headKey(branch));
   const event = repositoryEvents.get(head?.event ?? '');
-  if (head === undefined || event?.stage.kind !== 'needsApproval' || isSourceOfRequest(changes.state, branch)) return;
+  if (head === undefined || head.isDoubted || event?.stage.kind !== 'needsApproval') return;
+  if (isSourceOfRequest(changes.state, branch)) return;
   // The next request then asks for an approval again.
   changes.put(repositoryHeads, headKey(head), { ...head, event: null });
   abandonEvent(changes, event, 'its pull request was closed before an approval');
@@ -298,7 +304,8 @@ function acceptEvent(
     const head = { ...position, repository: repository.id, project: event.project, ref: event.ref, event: event.id };
     const full = refuseMoreRefs(changes.state, repository, repositoryHeads.has(headKey(head)) ? 0 : 1);
     if (full !== null) return failEvent(changes, repository, event, full);
-    changes.put(repositoryHeads, headKey(head), head);
+    const isDoubted = step.kind === 'awaitApproval' && step.isDoubted;
+    changes.put(repositoryHeads, headKey(head), { ...head, ...(isDoubted && { isDoubted }) });
     abandonEvent(changes, waiting, `the ${describeRef(event.ref)} has moved on to ${event.commit.slice(0, 8)}`);
   }
   if (step.kind === 'awaitApproval') {

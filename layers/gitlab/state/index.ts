@@ -8,7 +8,7 @@ import { forgeSecretsName } from '../rules/forges/repository.ts';
 import { GITLAB_JOB_LABEL } from '../rules/job/ci-job.ts';
 import { notifySecretsName } from '../rules/pipelines/alert.ts';
 import { cancelledPipeline, expiryOfPipeline, wokenPipeline } from '../rules/pipelines/pipeline.ts';
-import { noteScheduledResult } from './alerts.ts';
+import { noteRefusedFiring, noteScheduledResult } from './alerts.ts';
 import * as commands from './commands.ts';
 import { noteDeployment } from './deployments.ts';
 import { prepareRetry, putPipeline, removePipeline } from './pipelines.ts';
@@ -87,6 +87,7 @@ export const stateLayer = defineStateLayer({
     noteDeployment(changes, job);
     noteScheduledResult(changes, job);
   },
+  firingRefused: noteRefusedFiring,
   requiresVerifiedRefs: (state, project) =>
     state.of(GitlabTables).pipelineSettings.get(project)?.protectedBy === 'forge',
   isCiJob: ({ labels }) => labels?.[GITLAB_JOB_LABEL] !== undefined,

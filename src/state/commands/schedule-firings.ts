@@ -219,6 +219,7 @@ function submitNow(changes: ChangeSet, schedule: Schedule, { due, job, by }: Buf
   const result = isRefusal(caller) ? caller : submitFor(changes, schedule, caller, { due, job });
   const when = { due, at: now.at };
   if (result.ok) return recordFiring(schedule, { ...when, outcome: 'fired', job }, now);
+  changes.noteRefusedFiring(schedule);
   return recordFiring(
     schedule,
     { ...when, outcome: 'refused', code: result.code, message: storedText(state, result.message) },

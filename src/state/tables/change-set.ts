@@ -74,6 +74,8 @@ export interface ChangeHooks extends TablesOfLayer {
   /** Called when a job has left its runner. The job may get another attempt. */
   attemptEnded?(changes: ChangeSet, job: JobId): void;
   jobEnded?(changes: ChangeSet, job: FinalJob): void;
+  /** Called when the job of a schedule's firing has been refused. */
+  firingRefused?(changes: ChangeSet, schedule: Schedule): void;
   /** Called when a new job has been counted in its group. */
   groupJoined?(changes: ChangeSet, group: GroupId, job: JobPlan): void;
   /** Called when a client has closed a group, which may have been closed already. */
@@ -249,6 +251,10 @@ export class ChangeSet extends TableChanges {
 
   putSchedule(schedule: Schedule): void {
     this.#putSchedule(this.state.schedules.keyOf(this.state, schedule), schedule);
+  }
+
+  noteRefusedFiring(schedule: Schedule): void {
+    for (const layer of this.#layers) layer.firingRefused?.(this, schedule);
   }
 
   removeSchedule(schedule: Schedule): void {

@@ -229,6 +229,8 @@ describe(
       expect(new Set(waiting.map(({ ref }) => ref))).toEqual(
         new Set([...Object.keys(moved), 'Stable'].map((name) => `refs/heads/${name}`)),
       );
+      const manual = await repo.quorate(['repo', 'run', repo.name, 'Stable']);
+      expect([manual.code === 0, manual.stderr]).toEqual([false, expect.stringContaining('waits for approval')]);
     });
 
     it('is prepared again if its branch loses its protection meanwhile', { meta: { hasStuckJobs: true } }, async () => {
@@ -254,6 +256,8 @@ describe(
         bare: { script: 'true', variables: { GIT_LFS_SKIP_SMUDGE: '0', GIT_STRATEGY: 'none' } },
         child: { trigger: { include: 'child.yml', strategy: 'depend', forward: { yaml_variables: false } } },
       });
+      // If git-lfs is installed, its hook would upload the content.
+      repo.copy.git('config', 'core.hooksPath', '/dev/null');
       const commit = repo.push('main', {
         '.gitattributes': '*.bin filter=lfs',
         'data.bin': `version https://git-lfs.github.com/spec/v1\noid sha256:${'0'.repeat(64)}\nsize 5\n`,

@@ -1,6 +1,6 @@
 import { describeRef } from '../../../../src/api/wording/describe-repository-event.ts';
 import { hasMoved, parseRef, type RefPosition, type RepositoryHead } from './repository.ts';
-import { type EventStage, type EventWithRef, isOfForge, isPushOfBranch } from './repository-event.ts';
+import { type EventStage, type EventWithRef, isDeliveredPush, isOfForge } from './repository-event.ts';
 
 /** The characters of a ref's name that a reason has room for. */
 const REF_LENGTH = 160;
@@ -12,8 +12,7 @@ export interface RefFacts {
   readonly head: RepositoryHead | undefined;
   /** Whether the ref is the branch of an open pull request, which needs its jobs. */
   readonly isSourceOfRequest?: boolean;
-  /** Whether the event of the head waits for approval. */
-  readonly awaitsApproval?: boolean;
+  readonly isProtectedBranch?: boolean;
   /** Whether an earlier event has the same ref and commit. */
   readonly isRepeated: boolean;
 }
@@ -28,8 +27,11 @@ export function judgeEvent(event: EventWithRef, facts: RefFacts): Judgement {
   const { current, head, isRepeated } = facts;
   const name = describeRef(event.ref).slice(0, REF_LENGTH).toWellFormed();
   if (!isOfForge(event)) {
-    if (current !== null) return { kind: 'accept' };
-    return { kind: 'end', stage: { kind: 'failed', reason: `the repository has no ${name}` }, isRefGone: false };
+    if (current === null) return failure(`the repository has no ${name}`);
+    if (!facts.isProtectedBranch) return { kind: 'accept' };
+    // A manual run must not get around the approval.
+    if (head === undefined) return failure(`the cluster has not yet seen a push to the protected ${name}`);
+    return head.isDoubted ? failure(`the ${name} waits for approval`) : { kind: 'accept' };
   }
   if (current === null || (event.commit !== null && event.commit !== current.commit)) {
     const change = parseRef(event.ref).kind === 'pullRequest' ? 'is closed' : 'was deleted';
@@ -38,7 +40,7 @@ export function judgeEvent(event: EventWithRef, facts: RefFacts): Judgement {
     return { kind: 'end', stage: { kind, reason }, isRefGone: current === null };
   }
   // The comparison of refs has found this push before its delivery has arrived.
-  if (facts.awaitsApproval === true && isPushOfBranch(event)) return { kind: 'accept' };
+  if (head?.isDoubted && isDeliveredPush(event)) return { kind: 'accept' };
   if (head?.event && head.event !== event.id && !hasMoved(head, current)) {
     const reason = `the ${name} has not changed since an earlier event`;
     return { kind: 'end', stage: { kind: 'ignored', reason }, isRefGone: false };
@@ -49,4 +51,8 @@ export function judgeEvent(event: EventWithRef, facts: RefFacts): Judgement {
     return { kind: 'end', stage: { kind: 'ignored', reason }, isRefGone: false };
   }
   return { kind: 'accept' };
+}
+
+function failure(reason: string): Judgement {
+  return { kind: 'end', stage: { kind: 'failed', reason }, isRefGone: false };
 }

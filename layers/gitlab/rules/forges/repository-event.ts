@@ -13,7 +13,9 @@ import { parseRef, type RefPosition } from './repository.ts';
  * pipeline, and a maintainer approves.
  *
  * - A delivery is only a hint. The leader asks the forge where the ref is, and starts a pipeline only if that differs
- *   from the ref's `RepositoryHead`. So a repeated, late or forged delivery starts nothing.
+ *   from the ref's `RepositoryHead`. So a repeated, late or forged delivery starts nothing new.
+ * - A protected ref that has appeared or lost commits without a delivery is doubted, until its delivery arrives or a
+ *   maintainer approves it.
  * - The leader also compares all refs with their heads from time to time, and makes events of the differences. So a lost
  *   delivery only causes a delay.
  * - A ref has at most one event that waits for approval or is being prepared. A newer one ends it, and takes over its
@@ -74,9 +76,9 @@ export function isOfForge({ cause }: Pick<RepositoryEvent, 'cause'>): boolean {
   return cause === 'delivery' || cause === 'poll';
 }
 
-/** Returns whether the forge has said that somebody has pushed a commit to a branch. A deletion names no commit. */
-export function isPushOfBranch({ cause, ref, commit }: EventWithRef): boolean {
-  return cause === 'delivery' && commit !== null && parseRef(ref).kind === 'branch';
+/** Returns whether the forge has just said that somebody has pushed the ref. A deletion of a branch names no commit. */
+export function isDeliveredPush({ cause, ref, commit, restartedBy }: EventWithRef): boolean {
+  return cause === 'delivery' && restartedBy === undefined && (commit !== null || parseRef(ref).kind === 'tag');
 }
 
 /** Returns whether the event counts for the statuses of its commit. */

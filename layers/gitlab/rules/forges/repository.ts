@@ -76,6 +76,8 @@ export interface RepositoryHead extends RefPosition {
   readonly ref: string;
   /** The event that has moved the ref here, or null if there was none or it has been removed. */
   readonly event: string | null;
+  /** Set while a protected ref waits for approval because nobody is known to have pushed this commit to it. */
+  readonly isDoubted?: true;
 }
 
 export type ParsedRef =

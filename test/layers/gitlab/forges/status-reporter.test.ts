@@ -36,6 +36,7 @@ function leader() {
     forges: { clientOf: () => forge, noteProblem: async () => undefined },
   };
   let reporter = new StatusReporter(context as never, 'app');
+  now += FORGE_TIMES.verifyMs;
   return {
     shown,
     failures,
@@ -90,6 +91,13 @@ it('a leader posts nothing if it has been replaced without knowing', async () =>
   depose();
   await expect(workFor(1000)).rejects.toThrow('aborted');
   expect(shown.size).toBe(0);
+});
+
+it('a commit is not given up while the token may only read it', async () => {
+  const { push, failures, workFor, isDone } = leader();
+  failures.set(push(1), new OutsideFailure('not found', 404));
+  await workFor(FORGE_TIMES.giveUpMs + 120_000);
+  expect(isDone()).toBe(false);
 });
 
 it('a commit is done after one check if all requests have succeeded', async () => {

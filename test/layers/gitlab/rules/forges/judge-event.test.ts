@@ -4,8 +4,8 @@ import type { RepositoryEvent } from '../../../../../layers/gitlab/rules/forges/
 import type { RepositoryHead } from '../../../../../layers/gitlab/rules/forges/repository.ts';
 import { commitId } from '../../../../src/repository-builders.ts';
 
-function judge(commit: number, facts: Partial<RefFacts>) {
-  const event = { id: 'new', cause: 'delivery', ref: 'refs/heads/main', commit: commitId(commit) };
+function judge(commit: number, facts: Partial<RefFacts>, fields: Partial<RepositoryEvent> = {}) {
+  const event = { id: 'new', cause: 'delivery', ref: 'refs/heads/main', commit: commitId(commit), ...fields };
   const head = { commit: commitId(2), event: 'earlier' } as RepositoryHead;
   const known = {
     current: { commit: commitId(commit) },
@@ -22,7 +22,18 @@ it('starts nothing for a repeated, late or invented delivery', () => {
 });
 
 it('runs a push that has waited for approval only because its delivery was late', () => {
-  expect(judge(2, { awaitsApproval: true })).toMatchObject({ kind: 'accept' });
+  const head = { commit: commitId(2), event: 'earlier', isDoubted: true } as RepositoryHead;
+  expect(judge(2, { head })).toMatchObject({ kind: 'accept' });
+  for (const fields of [{ commit: null }, { restartedBy: 'token:dev' }, { cause: 'poll' }] as const)
+    expect(judge(2, { head }, fields)).toMatchObject({ stage: { kind: 'ignored' } });
+});
+
+it.each(['web', 'schedule'] as const)('fails a run by %s of a protected branch that nobody has pushed', (cause) => {
+  const doubted = { commit: commitId(2), event: 'earlier', isDoubted: true } as RepositoryHead;
+  for (const head of [undefined, doubted])
+    expect(judge(2, { head, isProtectedBranch: true }, { cause })).toMatchObject({ stage: { kind: 'failed' } });
+  expect(judge(2, { isProtectedBranch: true }, { cause })).toMatchObject({ kind: 'accept' });
+  expect(judge(2, { head: undefined }, { cause })).toMatchObject({ kind: 'accept' });
 });
 
 it('runs a draft again once it is ready', () => {

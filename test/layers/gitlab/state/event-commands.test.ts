@@ -1,0 +1,38 @@
+import { expect, it } from 'vitest';
+import { GitlabTables } from '../../../../layers/gitlab/state/tables.ts';
+import { TestReplica } from '../../../src/builders.ts';
+import { commitId, connectRepository, REPOSITORY_COMMANDS } from '../../../src/repository-builders.ts';
+
+function connected() {
+  const replica = TestReplica.founded();
+  replica.system({ kind: 'raiseLevel', level: 6 });
+  replica.local(connectRepository('app'));
+  return { replica, ...replica.state.of(GitlabTables) };
+}
+
+it('keeps at most two equal deliveries waiting', () => {
+  const { replica, repositoryEvents } = connected();
+  for (const [at, commit] of [1, 1, 1, 2].entries())
+    replica.system({ ...REPOSITORY_COMMANDS.receiveRepositoryEvent, event: `e${at}`, commit: commitId(commit) });
+  expect([...repositoryEvents.keys()]).toEqual(['e0', 'e1', 'e3']);
+});
+
+it.each([
+  [true, 'needsApproval'],
+  [false, 'superseded'],
+])('closing a pull request ends the wait of its branch unless that is doubted (%s)', (isDoubted, expected) => {
+  const { replica, repositoryEvents, repositoryHeads } = connected();
+  const advance = (event: string, ref: string, step: object) => {
+    replica.system({ ...REPOSITORY_COMMANDS.receiveRepositoryEvent, event, ref });
+    const { index } = repositoryEvents.get(event)!;
+    const previous = repositoryHeads.get(`app ${ref}`)?.event ?? null;
+    const command = { kind: 'advanceRepositoryEvent', event, index, previous, step } as never;
+    expect(replica.system(command)).toMatchObject([{ ok: true }]);
+  };
+  const position = { commit: commitId(1) };
+  const ofRequest = { ...position, branches: { source: 'main', target: 'stable' } };
+  advance('push', 'refs/heads/main', { kind: 'awaitApproval', position, isDoubted });
+  advance('opened', 'refs/pull/1/head', { kind: 'awaitApproval', position: ofRequest, isDoubted: false });
+  advance('closed', 'refs/pull/1/head', { kind: 'end', stage: { kind: 'ignored', reason: 'closed' }, isRefGone: true });
+  expect(repositoryEvents.get('push')?.stage.kind).toBe(expected);
+});
