@@ -27,6 +27,7 @@ export const stateLayer = defineStateLayer({
   limitUses: { recordedTestRuns: ({ holdings }) => holdings.recordedTestRuns.total },
   pinsName: (state, { space, name }) =>
     space === TEST_RUN_SPACE && state.of(TestRunTables).testRuns.get(name)?.state === 'running',
+  hasOpenWork: (state, job) => state.of(TestRunTables).openTestRuns.has(job),
   attemptEnded: closeTestRunsOf,
   dropLost,
 });

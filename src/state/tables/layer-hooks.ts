@@ -1,6 +1,6 @@
 import type { Principal } from '../../access/auth.ts';
 import type { Secret } from '../../access/secret.ts';
-import type { GroupId, TokenId } from '../../base/ids.ts';
+import type { GroupId, JobId, TokenId } from '../../base/ids.ts';
 import type { LimitName } from '../../base/limits.ts';
 import type { Refusal } from '../../base/refusal.ts';
 import type { Timestamp } from '../../base/time.ts';
@@ -41,6 +41,8 @@ export interface LayerHooks extends ChangeHooks {
   ownerOfGroup?(state: ClusterState, group: GroupId): GroupOwner | undefined;
   /** Returns whether a new job runs a script of a CI system, and so must not pass on all secrets of its project. */
   isCiJob?(spec: JobSpec): boolean;
+  /** Returns whether a job has begun something that has no result yet. Its own result is then not reused. */
+  hasOpenWork?(state: ClusterState, job: JobId): boolean;
   /** Returns whether a project keeps its protected variables, caches and results from jobs without a `RefTrust`. */
   requiresVerifiedRefs?(state: ClusterState, project: string): boolean;
   /**
@@ -124,6 +126,10 @@ export function ownerOfGroup(state: ClusterState, group: GroupId): GroupOwner | 
   return hooksOf(state)
     .map((layer) => layer.ownerOfGroup?.(state, group))
     .find((owner) => owner !== undefined);
+}
+
+export function hasOpenWork(state: ClusterState, job: JobId): boolean {
+  return hooksOf(state).some((layer) => layer.hasOpenWork?.(state, job) === true);
 }
 
 export function requiresVerifiedRefs(state: ClusterState, project: string): boolean {

@@ -1,5 +1,5 @@
 import { existsSync, statSync } from 'node:fs';
-import { basename, delimiter, join, relative, resolve } from 'node:path';
+import { basename, delimiter, dirname, join, relative, resolve } from 'node:path';
 import { quote } from '../../../../src/base/text.ts';
 import type { ScannedEntry } from '../../../../node/blobs/trees/index.ts';
 import {
@@ -133,7 +133,12 @@ export async function findProjectFiles(request: ProjectFilesRequest): Promise<Pr
   const omitted = [...chosen.omitted, ...caches].filter(
     ({ path, reason }) => (reason === 'large' || !isIncluded(path)) && !isReport(path),
   );
-  const repositories = ['', ...tracked.flatMap(({ kind, path }) => (kind === 'directory' ? path : []))]
+  // Git lists the folders of submodules and nested repositories. In a listed checkout, any folder may be one.
+  const nested =
+    checkout === undefined
+      ? tracked.filter(({ kind }) => kind === 'directory').map(({ path }) => path)
+      : foldersOf(sources);
+  const repositories = ['', ...nested]
     .map((path) => ({ path: join(path, '.git'), isIncluded: isIncluded(join(path, '.git')) }))
     .filter(({ path }) => existsSync(join(root, path)));
   const contents = { sources, ignored: new Set(added.map(({ path }) => path)), repositories, omitted };
@@ -147,6 +152,15 @@ export async function findProjectFiles(request: ProjectFilesRequest): Promise<Pr
     afterPreparing: launched.kind === 'prepared' ? launched.note : '',
   };
   return { root, cwd, ...contents, dependencies, outside, env, ...scripts, unlisted, corrections, usesShell: true };
+}
+
+/** Returns the folders among the entries, and those above them. */
+function foldersOf(entries: readonly ScannedEntry[]): ReadonlySet<string> {
+  const folders = new Set<string>();
+  for (const { kind, path } of entries)
+    for (let at = kind === 'directory' ? path : dirname(path); at !== '.' && !folders.has(at); at = dirname(at))
+      folders.add(at);
+  return folders;
 }
 
 /**

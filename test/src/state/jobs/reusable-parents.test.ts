@@ -139,6 +139,18 @@ it.each([
   expect(whyNotReusable(replica.job(1))).toBe(expected);
 });
 
+it.each([
+  ['passed', null],
+  [null, 'tainted'],
+] as const)('a job that ends while the result of its test run is %s counts as %s', (result, expected) => {
+  const { replica } = family({}, {});
+  replica.system(ended(2, 1));
+  replica.local(createTestRun('a', { job: { id: jobId(1), attempt: 1 } }), updateTestRun('a', 1, { result }));
+  replica.system(ended(1, 1));
+  expect(replica.job(1)).toMatchObject({ state: 'succeeded' });
+  expect(whyNotReusable(replica.job(1))).toBe(expected);
+});
+
 it('a grandchild taints a job', () => {
   const { replica, submitChild } = family({}, {});
   submitChild(2, {});

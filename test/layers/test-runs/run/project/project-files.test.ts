@@ -424,3 +424,14 @@ it('a job that lists its inputs uploads all that it has added, except caches', a
   const { inWorker } = await open('app');
   expect(await inWorker('cd project; find . -type f | sort')).toBe(added.map((path) => `./${path}\n`).join(''));
 });
+
+it('a job that lists its inputs uploads its submodules and nested repositories', async () => {
+  const { open, git } = await machineWith({
+    [`app${CHECKOUT_LIST_SUFFIX}`]: './lib/src/a\0',
+    'app/lib/src/a': '',
+    'app/deps/clone/b': '',
+  });
+  for (const folder of ['app/lib', 'app/deps/clone']) git('init', folder);
+  const { paths } = await open('app');
+  expect(paths).toEqual(expect.arrayContaining(['project/lib/.git/HEAD', 'project/deps/clone/.git/HEAD']));
+});
