@@ -24,6 +24,7 @@ export interface QueueOptions extends Strategies, VerdictRules {
   readonly sharesProcess: boolean;
   readonly claimsUnits: boolean;
   readonly excusesBatches: boolean;
+  readonly runsUnreached: boolean;
   readonly maxFailures: number;
 }
 
@@ -324,7 +325,7 @@ export class PoolQueue {
   /** Makes a unit of its own from the tests that never ran, because an earlier test of their unit always crashed. */
   #detachUnreached(task: Task): void {
     const unreached = task.members.filter(({ runs }) => runs.length === 0);
-    this.#detach(task, unreached);
+    if (this.#options.runsUnreached) this.#detach(task, unreached);
   }
 
   /**

@@ -29,6 +29,8 @@ export interface SchedulerOptions extends Partial<Strategies> {
   readonly claimsUnits?: boolean;
   /** If false, a failure of a batch that no test explains is never flaky. */
   readonly excusesBatches?: boolean;
+  /** If false, the tests of a unit do not run if an earlier one always ends their process. */
+  readonly runsUnreached?: boolean;
   /** If true, the run is incomplete until `finishCheck` is called. */
   readonly hasFinalCheck?: boolean;
   /** If false, no retry waits for a worker that is still starting. */
@@ -94,6 +96,7 @@ const DEFAULTS = {
   sharesProcess: false,
   claimsUnits: false,
   excusesBatches: true,
+  runsUnreached: true,
   maxFailures: Infinity,
   isQuarantined: () => false,
 };

@@ -74,6 +74,32 @@ def test_a(): assert hashed() == hashed()`,
     await expectAsAlone(files, `PYTHONHASHSEED=7 ${PYTEST}`);
   });
 
+  test.each(['ctypes.string_at(0)', "pytest.exit('production')"])('runs no test after %s', async (ending) => {
+    const files = {
+      'test_a.py': `import ctypes, pytest\ndef test_a(): ${ending}`,
+      'test_b.py': `import os\ndef test_b(): ${noteInPython("'b'")}`,
+    };
+    await expectAsAlone(files, `${PYTEST} --junitxml=r.xml; grep -c test_b r.xml`, []);
+  });
+
+  test('does not pass because of what its failed listing has written', async () => {
+    const files = {
+      generated: 'old',
+      'conftest.py': `old = open('generated').read()\nopen('generated', 'w').write('new')\nassert old == 'new'`,
+      'test_a.py': 'def test_a(): pass',
+    };
+    await expectAsAlone(files, PYTEST);
+  });
+
+  test('runs beside another start', async () => {
+    const meets = (own: string, other: string): string => `import os, time
+def test_a():
+    open(os.environ['SHARED'] + '/${own}', 'w')
+    while not os.path.exists(os.environ['SHARED'] + '/${other}'): time.sleep(0.05)`;
+    const files = { 'test_a.py': meets('a', 'b'), 'test_b.py': meets('b', 'a') };
+    await expectAsAlone(files, `${PYTEST} test_a.py & ${PYTEST} test_b.py && wait $!`);
+  });
+
   test('keeps its order in a retry', async () => {
     const files = {
       'test_a.py': 'state = []\ndef test_a(): state.append(1)\ndef test_b(): assert not state',
@@ -95,6 +121,32 @@ test.for(['jest -i', 'vitest run --globals --no-file-parallelism'])(
     await expectAsAlone(files, command, []);
   },
 );
+
+test('a framework keeps the PATH of its script', async () => {
+  const files = {
+    'a.test.js': `require('node:child_process').execSync('tool');`,
+    'dist/tool': 'exit 1',
+    'node_modules/.bin/tool': 'exit 0',
+  };
+  await expectAsAlone(files, 'chmod +x dist/tool node_modules/.bin/tool; PATH=$PWD/dist:$PATH node --test');
+});
+
+test.each([
+  '[ -n "$NODE_OPTIONS" ] || export NODE_OPTIONS=--throw-deprecation',
+  'if [ -z "${NODE_OPTIONS}" ]; then export NODE_OPTIONS=--throw-deprecation; fi',
+])('a default applies: %s', async (line) => {
+  await expectAsAlone({ 'a.test.js': `process.emitWarning('old', 'DeprecationWarning');` }, `${line}\nnode --test`);
+});
+
+test.for([
+  ['', '-s build check'],
+  ['nox.options.sessions = ["build", "check"]', ''],
+  ['nox.options.sessions = "build check".split()', ''],
+] as const)('nox keeps the requested order: %s%s', needs('nox'), async ([setting, flags]) => {
+  const session = (name: string): string => `@nox.session(python=False)\ndef ${name}(_): ${noteInPython(`'${name}'`)}`;
+  const noxfile = ['import nox, os', setting, session('check'), session('build')].join('\n');
+  await expectAsAlone({ 'noxfile.py': noxfile }, `nox ${flags}`);
+});
 
 test('mocha passes if its last hook ends the process', needs('mocha'), async () => {
   await expectAsAlone(

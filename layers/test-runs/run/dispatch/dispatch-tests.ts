@@ -125,6 +125,7 @@ function createScheduler(context: DispatchContext, framework: Framework, given: 
     sharesProcess,
     claimsUnits,
     excusesBatches: false,
+    runsUnreached: framework.endsAtCrash !== true,
     // The scripts of other workers may wait for the first one, or never reach these tests.
     awaitsStartingWorkers: site.mainSlot === undefined,
     hasFinalCheck: framework.conclude !== undefined,

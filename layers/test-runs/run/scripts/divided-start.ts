@@ -160,8 +160,9 @@ export class DividedStart implements Entering {
     for (const text of this.framework.notices ?? []) context.onEvent({ kind: 'notice', text });
     const chosen = expectingTests(this.framework, settings.allowEmpty === true);
     const framework = labelled(this.isInPlace ? this.#watchingParts(asOneUnit(chosen)) : chosen, label, folder);
+    const endsAtCrash = this.runsAll || (this.#options.isRepeated === true && !quarantine.isQuarantined);
     try {
-      const scheduler = await dispatchTests(own, framework, site, signal);
+      const scheduler = await dispatchTests(own, { ...framework, endsAtCrash }, site, signal);
       this.#distrustRetries(scheduler);
       return scheduler;
     } catch (error) {

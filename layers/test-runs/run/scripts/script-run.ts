@@ -412,6 +412,11 @@ export class ScriptRun implements AsyncDisposable {
       const scheduler = await divided.run({ ...context, onScheduled }, this.#workers.open(divided), signal);
       if (signal.aborted) return { answer: null };
       return { answer: scheduler.conclusion() === 'passed' ? 0 : divided.exitCodeOfFailure(), divided };
+    } catch (error) {
+      // The framework now runs by itself, and could pass because of what its listing has written.
+      const { first } = this.#workers;
+      if (error instanceof NotDivided && first !== null) await divided.undo(first, signal);
+      throw error;
     } finally {
       this.#workers.close(divided);
     }

@@ -16,7 +16,7 @@ const PLACEMENT_MS = 5000;
  */
 const LATE = { factor: 2, marginMs: 5000 };
 
-/** One worker, which takes part in one start at a time. */
+/** One worker, which takes part in one divided start at a time. */
 interface Seat {
   readonly name: string;
   /** The assistant, or null if this is the first worker. */
@@ -168,6 +168,9 @@ export class ScriptWorkers implements AsyncDisposable {
       if (seat.assistant?.isCalled && seat.worksOn === null) onPlaced();
       const script = this.#scriptOf(seat);
       const start = script?.intercepted.get(divided.start.key);
+      // Tests in their place run at once, as they do alone. Those of two starts may wait for each other.
+      if (script && start && divided.isInPlace)
+        return divided.follow(await script.enter(start, divided, signal), script);
       if (script && start && this.#nextFor(seat) === divided) {
         seat.worksOn = divided;
         this.haveHelped ||= seat.assistant !== null;

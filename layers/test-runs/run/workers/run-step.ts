@@ -59,7 +59,7 @@ export function stepScript({ script, files = {} }: TestStep, folders: StepFolder
   return [
     'exec 2>&1',
     // This run may be started by a test of another one.
-    'unset QUORATE_TEST_IN_PLACE',
+    'unset QUORATE_TEST_IN_PLACE QUORATE_TEST_IN_SCRIPT',
     `export QUORATE_TEST_IN=${folders.in} QUORATE_TEST_OUT=${folders.out} QUORATE_TEST_BUILD=${folders.build}`,
     `mkdir -p "$QUORATE_TEST_IN" "$QUORATE_TEST_OUT" "$QUORATE_TEST_BUILD" && cd ${folders.project} || exit`,
     ...Object.entries(files).map(

@@ -39,10 +39,50 @@ export function detectNox(request: FrameworkRequest): Framework | null {
     readList(lines) {
       const json = lines.findLast((line) => line.startsWith('[')) ?? '';
       const sessions = Sessions.safeParse(parseJsonOrNull(json)).data ?? [];
-      return sessions.map(({ session: name }) => ({ name, ...(isOneUnit && { unit: 'noxfile.py' }) }));
+      const names = inRequestedOrder(
+        sessions.map(({ session }) => session),
+        requestedSessions(request, args.selecting, noxfile),
+      );
+      return names.map((name) => ({ name, ...(isOneUnit && { unit: 'noxfile.py' }) }));
     },
     run: nox,
     skipReason: (line, name, exitCode) =>
       exitCode === 0 && line.startsWith(`nox > Session ${name} skipped`) ? line.replace('nox > ', '') : undefined,
   });
+}
+
+/**
+ * Returns the sessions that the command, a variable or the noxfile names, in their order.
+ * @throws NotDivided if the noxfile computes them
+ */
+function requestedSessions(
+  { env }: FrameworkRequest,
+  selecting: readonly string[],
+  noxfile: string,
+): readonly string[] {
+  const named = /(?:^|\0)(?:-[se]|--sessions?)(?:=|\0)(.*?)(?=\0-|$)/gs;
+  const ofCommand = [...selecting.join('\0').matchAll(named)].at(-1)?.[1]?.split('\0');
+  const requested = ofCommand ?? env?.['NOXSESSION']?.split(',');
+  if (requested !== undefined) return requested;
+  const assignments = noxfile.match(/\boptions\.sessions\b/g) ?? [];
+  if (assignments.length === 0) return [];
+  const [, list] =
+    /^(?:nox\.)?options\.sessions\s*=\s*[[(]((?:\s|,|#.*|"[^"]*"|'[^']*')*)[\])]\s*$/m.exec(noxfile) ?? [];
+  if (list === undefined || assignments.length > 1)
+    throw new NotDivided('its noxfile computes the order of its sessions');
+  return Array.from(list.replaceAll(/#.*/g, '').matchAll(/(["'])(.*?)\1/g), ([, , name = '']) => name);
+}
+
+/**
+ * nox lists its sessions in the order of their definitions, but runs them in the requested one.
+ * @throws NotDivided if it is not known which request a session belongs to
+ */
+function inRequestedOrder(listed: readonly string[], requested: readonly string[]): readonly string[] {
+  if (requested.length < 2) return listed;
+  // The name of a session continues with its version of Python, and with its parameters.
+  const belongsTo = (name: string, request: string): boolean =>
+    name.startsWith(request) && /^(?:$|\(|-(?:pypy)?\d)/.test(name.slice(request.length));
+  const ordered = new Set(requested.flatMap((request) => listed.filter((name) => belongsTo(name, request))));
+  if (ordered.size < listed.length) throw new NotDivided('the order of its sessions is not known');
+  return [...ordered];
 }

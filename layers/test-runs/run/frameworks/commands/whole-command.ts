@@ -23,9 +23,13 @@ const FUNCTIONS = shellCode(readFileSync(new URL('./whole-command.sh', import.me
 /** Matches a command that asks its framework to update snapshots. */
 export const ASKS_FOR_UPDATE =
   /\s(--snapshot-update|--update-?[sS]napshots?|--test-update-snapshots)\b|\b(jest|vitest|ava)\b.*\s(-u|--update)\b/;
-/** Matches a script that gives PYTHONPATH a default, which would not apply once the observer has set the variable. */
-const DEFAULT_PYTHONPATH = /PYTHONPATH\s*\?=|\{PYTHONPATH:?[-=][^}]/;
-const DEFAULT_OPTIONS = /NODE_OPTIONS\s*\?=|\{NODE_OPTIONS:?[-=][^}]/;
+/** Matches a script that gives a variable a default, which would not apply once an observer has set the variable. */
+const defaultOf = (name: string): RegExp =>
+  new RegExp(
+    String.raw`${name}\s*\?=|\{${name}:?[-=?][^}]|((-z|! -[nv]) +"?\$?\{?|ifndef +)${name}\b|${name}\}?" *\]+ *\|\|`,
+  );
+const DEFAULT_PYTHONPATH = defaultOf('PYTHONPATH');
+const DEFAULT_OPTIONS = defaultOf('NODE_OPTIONS');
 const FAILS_ON_FLAKY = /--fail-on-flaky-tests|failOnFlakyTests(?!:\s*false)/;
 const PLAYWRIGHT_FILES = ['ts', 'js', 'mts', 'mjs', 'cts', 'cjs'].map((ending) => `playwright.config.${ending}`);
 

@@ -15,6 +15,7 @@ import type { TestPatterns } from '../../settings/settings.ts';
  *
  * `$QUORATE_TEST_WORKER` is the number of the worker, from 1 to `$QUORATE_TEST_WORKERS`.
  * `$QUORATE_TEST_REUSE` is set if the step may use results that its tool has cached.
+ * `$QUORATE_TEST_IN_SCRIPT` is set if the step has the folder and the variables of a script's start.
  * `$QUORATE_TEST_IN_PLACE` is set if the step runs all tests of a script's start, on the script's own files. It must
  * then use the folders that the command would use. The value is `last` if no step follows, and otherwise `followed`.
  *
@@ -77,6 +78,8 @@ export interface Framework {
    * the earlier units.
    */
   readonly sharesProcess?: true;
+  /** Whether the tests after a crash are left out, because a further start would replace what the first has left. */
+  readonly endsAtCrash?: boolean;
   /**
    * Whether other workers can take over units from a running batch. Such a batch runs its units in order, and claims
    * each with `mkdir $QUORATE_TEST_IN/claim-N` as late as possible before it starts; N counts the units of the batch
