@@ -173,7 +173,9 @@ describe('a framework stops after a failure', () => {
     const files = {
       'a.spec.js': `${IMPORT}\ntest('a', () => { throw new Error(); });\ntest('b', () => { ${NOTE}; });`,
     };
-    await expectAsAlone(files, 'playwright test -x');
+    const config = `module.exports = { reporter: [['junit', { outputFile: 'r.xml' }]] };`;
+    const script = `playwright test -x; grep -c '<failure' r.xml >>${LOG}`;
+    await expectAsAlone({ ...files, 'playwright.config.js': config }, script);
   });
 });
 
@@ -185,6 +187,16 @@ describe('jest', needs('jest'), () => {
   };
   const files = { 'package.json': JSON.stringify({ jest: settings }), 'u.js': 'exports.f = () => 1;' };
   const passing = { ...files, 'a.test.js': `it('a', () => {});`, 'b.test.js': `it('b', () => {});` };
+
+  test('returns its snapshots if it runs whole after another framework', async () => {
+    const updating = {
+      'package.json': JSON.stringify({ scripts: { test: 'node --test unit.js && jest -u | cat' } }),
+      'unit.js': nodeTests({ a: 'true' }),
+      'a.test.js': `it('a', () => expect(1).toMatchSnapshot());`,
+    };
+    const { path, printed } = await runUnasked(updating, 'npm test');
+    expect(existsSync(join(path, '__snapshots__/a.test.js.snap')), printed).toBe(true);
+  });
 
   test('writes a missed threshold into its own report', async () => {
     await expectAsAlone(

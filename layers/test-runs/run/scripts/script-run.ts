@@ -182,8 +182,9 @@ export class ScriptRun implements AsyncDisposable {
       ending !== 'stopped' && !(ending === 'failedItself' ? undivided.some(isFailed) : undivided.length > 0);
     if (isSettled) this.#settle(ending === 'failedItself' ? ran : null);
     if (ending === 'failedItself' && this.#workers.haveHelped) this.#notify(NEEDS_ONE_WORKER);
-    // The script returns no changed files: the batches have returned theirs, and its other files are no test results.
-    const files = ran.files && { files: { ...ran.files, written: [], deleted: [] } };
+    // The batches have returned their files. The script's other files are no results, unless it updates snapshots itself.
+    const updatesItself = this.#options.framework.updatesFiles === true && undivided.length > 0;
+    const files = !updatesItself && ran.files && { files: { ...ran.files, written: [], deleted: [] } };
     if (ending === 'failedByTests') return { ...ran, ...files, exitCode: 0, omitsSummary: true };
     return { ...ran, ...files, ...(isSettled && { omitsSummary: true }) };
   }

@@ -56,7 +56,7 @@ ${found.start} merge-reports "$QUORATE_TEST_IN/blobs" ${flags.map(quote).join(' 
         allowsEmpty: found.args.some((word) => /^--(pass-with-no-tests|only-changed)/.test(word)),
       },
       list: `${found.start} ${shellWords(args)} --list --reporter=list --pass-with-no-tests`,
-      run: (tests, listing, listed) => batchOf(command, tests, listing, listed),
+      run: (tests, listing, listed) => batchOf({ command, runsAll: request.runsAll === true }, tests, listing, listed),
       merge,
       startsServers: ({ playwright }) => playwright?.hasServers === true,
     }),
@@ -65,7 +65,7 @@ ${found.start} merge-reports "$QUORATE_TEST_IN/blobs" ${flags.map(quote).join(' 
 
 /** Returns the step of a batch. The one with the unlisted tests selects them by leaving out those of other batches. */
 function batchOf(
-  command: string,
+  { command, runsAll }: { readonly command: string; readonly runsAll: boolean },
   tests: readonly Test[],
   { playwright }: PluginListing,
   listed: readonly Test[],
@@ -76,9 +76,11 @@ function batchOf(
   const omitted = [...others.map(lineOf), ...tests.flatMap(({ omits = [] }) => omits)].join('\n');
   const script = `${command} ${BATCH} ${OUTPUT}${runsUnlisted ? '' : SELECTION}${omitted && OMISSION}`;
   return {
-    script: playwright?.mergesReports
-      ? `${BLOBS}\n${SET_BLOB_FILE}\n${script} --reporter=list,blob\n${RETURN_BLOB}`
-      : script,
+    // A batch with all tests writes the user's reports itself, also if it stops early.
+    script:
+      playwright?.mergesReports && !runsAll
+        ? `${BLOBS}\n${SET_BLOB_FILE}\n${script} --reporter=list,blob\n${RETURN_BLOB}`
+        : script,
     files: { tests: tests.map(lineOf).join('\n'), omitted },
   };
 }
