@@ -5,8 +5,8 @@ import type { JobSpec } from './spec.ts';
  * A job that asks for `reuse` does not run if an equal job has succeeded. Two jobs are equal if they have the same key
  * (`reuse-key.ts`).
  *
- * When such a job would be queued, it waits instead, until the leader has looked its key up (`node/server/reuse`). The
- * leader then proposes one of three commands (`state/commands/reuse.ts`):
+ * When such a job would be queued, it waits instead, until the leader has looked its key up (`node/server/reuse`). It
+ * keeps its turn in its resource group and its group meanwhile. The leader then proposes one of three commands (`state/commands/reuse.ts`):
  *
  * - A hit makes the job succeed with a copy of the earlier attempt, which names the same outputs and log.
  * - A miss queues the job, and records its key and why it runs.

@@ -213,7 +213,8 @@ function holds(run: JobsInOrder, job: Job): boolean {
 
 function semaphoresHeld({ relations }: ClusterState, job: UnfinishedJob): object[] {
   const passages = relations.passagesOf(job.plan);
-  const at = job.state === 'waiting' ? passages.findIndex(({ why }) => why === job.why) : passages.length;
+  const at =
+    job.state === 'waiting' && job.why !== 'reuse' ? passages.findIndex(({ why }) => why === job.why) : passages.length;
   return passages.slice(0, Math.max(at, 0)).map(({ semaphore }) => semaphore);
 }
 

@@ -142,7 +142,11 @@ export const ended = defineLogCommand({
     const report = { ...command, end };
     const rules = levelHas(level, 'retryRules') ? 'current' : 'level1';
     const next = endJob(job, report, changes.now, rules);
-    const result = putStep(changes, job, isJob(next) && next !== job ? taintedIfOutdated(changes.state, next) : next);
+    const result = putStep(
+      changes,
+      job,
+      isJob(next) && next !== job ? taintedIfOutdated(changes.state, next, changes.now.at) : next,
+    );
     if (result.ok && next !== job) accountForChild(changes, job);
     if (result.ok) pauseIfMachineFailed(changes, job, report);
     return result;

@@ -1,8 +1,10 @@
 import { secretKey } from '../../access/secret.ts';
 import { hash32 } from '../../base/hash.ts';
+import type { Timestamp } from '../../base/time.ts';
 import type { Job } from '../../jobs/job.ts';
 import { resultKeyOf, systemAt, tainted } from '../../jobs/reusable-job.ts';
 import type { ResultKey } from '../../jobs/reuse.ts';
+import { rightsOfJob } from '../access/permissions.ts';
 import { hasOpenWork } from '../tables/layer-hooks.ts';
 import { memoryRuleOf } from '../tables/queries.ts';
 import { secretsOf } from '../tables/secrets.ts';
@@ -33,10 +35,11 @@ export function isKeyCurrent(state: ClusterState, job: Job, { readAt, secretsVer
  * Taints a job whose attempt ends, if that attempt may have seen something that its key does not cover. A child or
  * a test run that has not ended counts too, because its end could no longer taint the job.
  */
-export function taintedIfOutdated<Marked extends Job>(state: ClusterState, job: Marked): Marked {
+export function taintedIfOutdated<Marked extends Job>(state: ClusterState, job: Marked, at: Timestamp): Marked {
   const key = resultKeyOf(job);
   if (key === undefined) return job;
-  const isCovered = isKeyCurrent(state, job, key) && !hasSystemChanged(state, job);
+  const hasLostAccess = rightsOfJob(state, job, at).access?.state === 'ended';
+  const isCovered = isKeyCurrent(state, job, key) && !hasSystemChanged(state, job) && !hasLostAccess;
   return isCovered && state.relations.countChildrenOf(job.id) === 0 && !hasOpenWork(state, job.id) ? job : tainted(job);
 }
 

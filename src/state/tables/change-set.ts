@@ -18,6 +18,7 @@ import {
   type FinalJob,
   isFinal,
   waitsForDependencies,
+  waitsForLookUp,
   type Job,
   type LiveJob,
   type UnmetJob,
@@ -355,19 +356,19 @@ export class ChangeSet extends TableChanges {
   }
 
   /**
-   * Returns the record that a job gets when it is about to be queued. The job waits for its look-up if it asks for
-   * reuse, and then at the first semaphore without a free permit. It is cancelled if its group was, because the
-   * follow-up that cancels the group's members may not have reached it yet.
+   * Returns the record that a job gets when it is about to be queued. The job waits at the first semaphore without a
+   * free permit. If it asks for reuse, it then waits for its look-up, because the jobs before it may change its images.
+   * It is cancelled if its group was, because the follow-up that cancels the group's members may not have reached it yet.
    */
   admit(before: Job | null, job: Job): Job {
     if (job.state !== 'queued' || before?.state === 'queued') return job;
     const cancelled = this.#cancellationFor(job);
     if (cancelled !== null) return cancelBeforeQueueing(job, cancelled.by, this.now);
-    if (needsLookUp(job)) return waitForLookUp(job, this.now);
-    const passages = this.state.relations.passagesOf(job.plan);
+    const passages = before !== null && waitsForLookUp(before) ? [] : this.state.relations.passagesOf(job.plan);
     const passed = before?.state === 'waiting' ? passages.findIndex(({ why }) => why === before.why) : -1;
     const closed = passages.slice(passed + 1).find(({ semaphore }) => !semaphore.hasRoom || semaphore.waiting > 0);
-    return closed === undefined ? job : waitForTurn(job, closed.why, this.now);
+    if (closed !== undefined) return waitForTurn(job, closed.why, this.now);
+    return needsLookUp(job) ? waitForLookUp(job, this.now) : job;
   }
 
   /** Gives the room of an ended attempt to its successor in the same entry, so that no other job gets it. */

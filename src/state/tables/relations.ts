@@ -186,7 +186,7 @@ function semaphoreKeyOf(job: WaitingJob, keys: readonly SemaphoreKey[]): Semapho
 
 /** Returns the number of its semaphores that a job has acquired. */
 function passed(job: UnfinishedJob, keys: readonly SemaphoreKey[]): number {
-  if (job.state !== 'waiting') return keys.length;
+  if (job.state !== 'waiting' || job.why === 'reuse') return keys.length;
   return Math.max(
     0,
     keys.findIndex(({ why }) => why === job.why),

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { ROLES } from '../../../../src/access/grants.ts';
 import { toJobView } from '../../../../src/api/views/job-view.ts';
 import type { FinalJob } from '../../../../src/jobs/job.ts';
 import { whyNotReusable } from '../../../../src/jobs/reusable-job.ts';
@@ -9,7 +10,9 @@ import type { Command } from '../../../../src/state/proposal.ts';
 import { LATEST_LEVEL } from '../../../../src/state/tables/cluster-level.ts';
 import {
   assign,
+  bearer,
   cancel,
+  createToken,
   ended,
   ending,
   FAILED,
@@ -51,6 +54,43 @@ describe('a job that asks for reuse', () => {
     const { replica } = waiting();
     replica.reload();
     expect(toJobView(replica.job(1))).toMatchObject({ state: 'waiting', waitsFor: { why: 'dependencies' } });
+  });
+
+  it.each(['hit', 'miss'] as const)(
+    'is looked up only in its turn, and keeps that until its %s has ended',
+    (outcome) => {
+      const { replica, ...commands } = waiting({ resourceGroup: 'staging' });
+      replica.local(submit(2, { spec: { reuse: {}, resourceGroup: 'staging' } }));
+      replica.reload();
+      expect([replica.job(1), replica.job(2)]).toMatchObject([{ why: 'reuse' }, { why: 'resourceGroup' }]);
+      replica.system(commands[outcome]);
+      if (outcome === 'miss') {
+        expect([replica.job(1), replica.job(2)]).toMatchObject([{ state: 'queued' }, { why: 'resourceGroup' }]);
+        replica.system(assign(1, 1), ended(1, 1));
+      }
+      expect(replica.job(2)).toMatchObject({ why: 'reuse' });
+    },
+  );
+
+  it.each([
+    [null, null],
+    [500, 'tainted'],
+  ])('whose submitter has a token that ends after %s ms counts as %s', (lifetime, expected) => {
+    const { replica } = waiting();
+    replica.local(createToken('dev', ROLES.submitter, lifetime && replica.at + lifetime));
+    replica.propose(bearer('dev'), [submit(2, { spec: { reuse: { system: 'test' }, access: 'project' } })]);
+    const key = resultKey({ readAt: replica.index, secretsVersion: secretsVersionOf(replica.state, replica.job(2)) });
+    const miss = {
+      kind: 'missResult',
+      job: jobId(2),
+      index: replica.job(2).index,
+      key,
+      miss: { cause: 'new' },
+    } as const;
+    replica.system(miss, assign(2, 1));
+    replica.at += 1000;
+    replica.system(ended(2, 1));
+    expect([replica.job(2).state, whyNotReusable(replica.job(2))]).toEqual(['succeeded', expected]);
   });
 
   it('succeeds with the outputs of its source, and releases the jobs that wait for it', () => {
