@@ -91,6 +91,21 @@ def test_a(): assert hashed() == hashed()`,
     await expectAsAlone(files, PYTEST);
   });
 
+  test('leaves its temporary files', async () => {
+    const files = { 'test_a.py': `def test_a(tmp_path): (tmp_path / 'log').write_text('password')` };
+    await expectAsAlone(files, `export TMPDIR=$SHARED/tmp; mkdir $TMPDIR; ${PYTEST} && ! grep -rq password $TMPDIR`);
+  });
+
+  test('runs whole if a program of a package reads its output', async () => {
+    const files = {
+      'package.json': JSON.stringify({ scripts: { test: 'node ci.cjs' } }),
+      'test_a.py': 'def test_a(): pass',
+      'ci.cjs': `const env = Object.fromEntries(Object.entries(process.env).filter(([key]) => !key.startsWith('npm_')));
+process.exit(Number(require('node:child_process').execSync('${PYTEST}', { env }).includes('1 passed')));`,
+    };
+    await expectAsAlone(files, 'npm test');
+  });
+
   test('runs beside another start', async () => {
     const meets = (own: string, other: string): string => `import os, time
 def test_a():
@@ -256,6 +271,11 @@ describe('an environment of tox', needs('tox'), () => {
 commands =\n  python -m unittest\n  sh step.sh 1`;
     const passing = 'import unittest\nclass A(unittest.TestCase):\n    def test_a(self): pass';
     await expectAsAlone({ ...files, 'tox.ini': ini, 'test_a.py': passing }, 'tox -e step', []);
+  });
+
+  test('is in one report with the others', async () => {
+    const script = `TOX_RESULT_JSON=r.json tox -e step,other; grep -cE '"(step|other)":' r.json >>${LOG}`;
+    await expectAsAlone({ ...files, 'tox.ini': `${files['tox.ini']}\n[testenv:other]` }, script);
   });
 
   test('is not skipped by a filter for other tests', async () => {

@@ -126,6 +126,7 @@ export class ReusingJobs {
       env: { MODE: chance.pick(['debug', 'debug', 'release']) },
       ...(chance.happens(0.4) && { secrets: [SECRET] }),
       group: groupId(PROJECTS.indexOf(project)),
+      ...(chance.happens(0.2) && { resourceGroup: 'staging' }),
       labels: { [PROTECTED_LABEL]: String(chance.happens(0.4)) },
       ...(needed !== null && { dependsOn: [{ job: needed }], inputs: { outputsOf: [{ job: needed }] } }),
       retry: { max: 1, on: ['failed'], backoff: { initial: '0s' } },

@@ -74,6 +74,6 @@ export function enteringStart(starts: string, id: string, folder: string): strin
     `cd "$_work"/${PROJECT}/${quote(folder)} || exit`,
     'quorate_clear_variables',
     `. "$_work"/${starts}/${quote(id)}/variables`,
-    'export QUORATE_TEST_IN_SCRIPT=1',
+    `export QUORATE_TEST_IN_SCRIPT="$_work"/${starts}/context`,
   ].join('\n');
 }

@@ -28,7 +28,8 @@ export function detectNox(request: FrameworkRequest): Framework | null {
   const args = sortArguments(found.args, FLAGS);
   const noxfile = textOfFiles(request.folder, ['noxfile.py']);
   if (/\.notify\(|\brequires\s*=/.test(noxfile)) throw new NotDivided('its sessions start each other');
-  if (/\bstop_on_first_error\s*=(?!\s*False)/.test(noxfile)) throw new NotDivided('it stops after a failed session');
+  if (/\bstop_on_first_error\s*=(?!\s*False\s*(?:#|$))/m.test(noxfile))
+    throw new NotDivided('it stops after a failed session');
   // Each session is a top-level function. If any session shares coverage data, all must run on one worker.
   const isOneUnit = noxfile.split(/^(?=def )/m).some(sharesCoverage);
   const nox = (...own: string[]): string[] => [...found.program, '--nocolor', ...args.kept, ...own, ...args.positional];

@@ -16,6 +16,7 @@ const FLAGS = {
 const PARALLEL = /^(p|run-parallel)(\s|$)| (-p|--parallel(?!-live))/;
 const ONE_AT_A_TIME = / (-p|--parallel)[ =]?[01]\b/;
 const FAILS_FAST = /^TOX_?FAIL_FAST=(true|1|yes|on)$/i;
+const RESULT_JSON = /^TOX_?RESULT_JSON=./i;
 const STOPS_EARLY = 'it stops after a failed environment';
 const SKIPPED = String.raw`: SKIP \(`;
 /**
@@ -37,9 +38,11 @@ interface Environment {
 export function detectTox(request: FrameworkRequest): Framework | null {
   const found = findFramework(request, /^tox$/);
   if (found === null) return null;
-  // tox reads each of its flags from a variable too, and `tox config` does not show this one.
+  // tox reads each of its flags from a variable too, and `tox config` does not show these.
   const variables = [...Object.entries(request.env ?? {}).map((pair) => pair.join('=')), ...found.program];
   if (variables.some((pair) => FAILS_FAST.test(pair))) throw new NotDivided(STOPS_EARLY);
+  if (variables.some((pair) => RESULT_JSON.test(pair)))
+    throw new NotDivided('it writes one report of all environments');
   const hasSubcommand = /^(r|run|p|run-parallel)$/.test(found.args[0] ?? '');
   const args = sortArguments(found.args.slice(hasSubcommand ? 1 : 0), FLAGS);
   const tox = (subcommand: string, selecting: readonly string[]): readonly string[] =>

@@ -15,7 +15,8 @@ import type { TestPatterns } from '../../settings/settings.ts';
  *
  * `$QUORATE_TEST_WORKER` is the number of the worker, from 1 to `$QUORATE_TEST_WORKERS`.
  * `$QUORATE_TEST_REUSE` is set if the step may use results that its tool has cached.
- * `$QUORATE_TEST_IN_SCRIPT` is set if the step has the folder and the variables of a script's start.
+ * `$QUORATE_TEST_IN_SCRIPT` is set if the step has the folder and the variables of a script's start. It names a
+ * file that was written when the script began.
  * `$QUORATE_TEST_IN_PLACE` is set if the step runs all tests of a script's start, on the script's own files. It must
  * then use the folders that the command would use. The value is `last` if no step follows, and otherwise `followed`.
  *

@@ -19,9 +19,11 @@ quorate_build_extension() {
 
 # `quorate_expire_copied_results` makes copied build results look old, once for each copy. Maven judges its results by
 # their times, which copies do not keep. The mark that this was done is in the project, so it disappears when the copy
-# is restored.
+# is restored. What earlier steps of a script have built is no copy.
 quorate_expire_copied_results() {
   [ ! -e target/maven-status/quorate ] || return 0
-  find . -type f \( -path '*/target/*' -o -name '*.class' \) ! -path '*/src/*' -exec touch -t 199001010000 {} +
+  set --
+  [ -z "$QUORATE_TEST_IN_SCRIPT" ] || set -- ! -newer "$QUORATE_TEST_IN_SCRIPT"
+  find . -type f \( -path '*/target/*' -o -name '*.class' \) ! -path '*/src/*' "$@" -exec touch -t 199001010000 {} +
   mkdir -p target/maven-status && : >target/maven-status/quorate
 }

@@ -23,7 +23,8 @@ is_only_labelled() {
     _parent=$(sed -n 's/^PPid:[^0-9]*//p' "/proc/$_process/status") && [ "$_parent" -gt 1 ] || return
     if ! is_same_stream "$_parent" 1 "/proc/$_process/fd/1"; then
       [ -S "/proc/$_process/fd/1" ] || [ -p "/proc/$_process/fd/1" ] || return
-      [ "$(package_script_of "$_parent")" != "$(package_script_of "$_process")" ] || return
+      _script=$(package_script_of "$_process")
+      [ -n "$_script" ] && [ "$_script" != "$(package_script_of "$_parent")" ] || return
     fi
     _process=$_parent
   done 2>/dev/null

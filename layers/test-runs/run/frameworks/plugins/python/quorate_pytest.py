@@ -140,7 +140,7 @@ class Worker:
                 shutil.rmtree(basetemp, ignore_errors=True)
                 os.makedirs(basetemp, exist_ok=True)
                 config.option.basetemp = os.path.join(basetemp, "popen-" + WORKER)
-        elif basetemp or "xdist" in sys.modules:
+        elif basetemp or mode or ("xdist" in sys.modules and not IS_IN_PLACE):
             # Workers of xdist share files in the parent of their temporary folder, which must not outlive the run.
             parent = tempfile.mkdtemp(prefix="pytest-")
             config.option.basetemp = os.path.join(parent, WORKER)
