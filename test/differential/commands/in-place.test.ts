@@ -91,6 +91,13 @@ def test_a(): assert hashed() == hashed()`,
     await expectAsAlone(files, PYTEST);
   });
 
+  test.each([
+    `def pytest_sessionfinish(session):\n    if 'PYTEST_XDIST_WORKER' not in os.environ: session.exitstatus = 1`,
+    `def pytest_testnodedown(): ${noteInPython("'down'")}`,
+  ])('has a controller of xdist for a hook (%#)', async (hook) => {
+    await expectAsAlone({ 'conftest.py': `import os\n${hook}`, 'test_a.py': 'def test_a(): pass' }, `${PYTEST} -n 2`);
+  });
+
   test('leaves its temporary files', async () => {
     const files = { 'test_a.py': `def test_a(tmp_path): (tmp_path / 'log').write_text('password')` };
     await expectAsAlone(files, `export TMPDIR=$SHARED/tmp; mkdir $TMPDIR; ${PYTEST} && ! grep -rq password $TMPDIR`);
@@ -120,6 +127,8 @@ def test_a():
       'test_a.py': 'state = []\ndef test_a(): state.append(1)\ndef test_b(): assert not state',
     };
     await expectAsAlone(files, `${PYTEST} --failed-first`, []);
+    const beside = `sleep 600 & ${PYTEST} --failed-first; passed=$?; kill $!; [ $passed = 0 ]`;
+    await expectAsAlone(files, beside, []);
   });
 });
 
@@ -130,8 +139,8 @@ test.for(['jest -i', 'vitest run --globals --no-file-parallelism'])(
     const fs = `process.getBuiltinModule('fs')`;
     const files = {
       'package.json': '{}',
-      'a.test.js': `it('a', () => ${fs}.writeFileSync('state', '')); // ${'The larger file runs first. '.repeat(9)}`,
-      'b.test.js': `it('b', () => expect(${fs}.existsSync('state')).toBe(false));`,
+      'a.test.js': `it('a', () => expect(${fs}.existsSync('state')).toBe(false));`,
+      'b.test.js': `it('b', () => ${fs}.writeFileSync('state', '')); // ${'The larger file runs first. '.repeat(9)}`,
     };
     await expectAsAlone(files, command, []);
   },
@@ -276,6 +285,12 @@ commands =\n  python -m unittest\n  sh step.sh 1`;
   test('is in one report with the others', async () => {
     const script = `TOX_RESULT_JSON=r.json tox -e step,other; grep -cE '"(step|other)":' r.json >>${LOG}`;
     await expectAsAlone({ ...files, 'tox.ini': `${files['tox.ini']}\n[testenv:other]` }, script);
+  });
+
+  test('runs in the order of tox', async () => {
+    const ini = `[tox]\nskipsdist = true\nenvlist = check,unit,slow\n[testenv:check]\ndepends = unit
+[testenv]\npassenv = SHARED\nallowlist_externals = sh\ncommands = sh note.sh {env_name}`;
+    await expectAsAlone({ 'tox.ini': ini, 'note.sh': `echo $1 >>${LOG}` }, 'tox');
   });
 
   test('is not skipped by a filter for other tests', async () => {

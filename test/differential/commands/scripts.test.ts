@@ -381,6 +381,20 @@ describe('what a script puts around its framework', () => {
     expect(existsSync(`${shared}/cleaned`)).toBe(true);
   });
 
+  test('bash runs no later step after an interrupt of Python', needs('pytest'), async () => {
+    const shared = (await projectFolder({})).path;
+    const { path } = await projectFolder({
+      'test_a.py': `import time\ndef test_a():\n    open('${shared}/began', 'w')\n    time.sleep(600)`,
+      run: `${PYTHON} -m pytest || true; : >${shared}/published`,
+    });
+    const env = { PATH: process.env['PATH'] ?? '', HOME: process.env['HOME'] ?? '' };
+    const run = startHere(['test', '-C', path, '--local', '--no-history', '--', 'bash', 'run'], env);
+    await waitUntil('the test has begun', () => existsSync(`${shared}/began`) || null);
+    run.interrupt();
+    expect((await run.ended).code).toBe(130);
+    expect(existsSync(`${shared}/published`)).toBe(false);
+  });
+
   test('a limit holds on every worker', async () => {
     const check = `require('node:child_process').execSync('ulimit -n') == 200`;
     const files = { 'a.test.js': meeting('a', check), 'b.test.js': meeting('b', check) };

@@ -230,7 +230,8 @@ describe(
         new Set([...Object.keys(moved), 'Stable'].map((name) => `refs/heads/${name}`)),
       );
       const manual = await repo.quorate(['repo', 'run', repo.name, 'Stable']);
-      expect([manual.code === 0, manual.stderr]).toEqual([false, expect.stringContaining('waits for approval')]);
+      expect(manual.code).not.toBe(0);
+      expect(manual.stderr).toContain('waits for approval');
     });
 
     it('is prepared again if its branch loses its protection meanwhile', { meta: { hasStuckJobs: true } }, async () => {

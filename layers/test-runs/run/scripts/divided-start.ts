@@ -19,7 +19,7 @@ import {
   WorkerLost,
   type Workspace,
 } from '../workers/workspace.ts';
-import type { Entering, InterceptedScript } from './intercepted-script.ts';
+import { type Entering, type InterceptedScript, LAST_FAILED } from './intercepted-script.ts';
 import { type Label, filtersFor, labelled, withBothLabels } from './labels.ts';
 import { mayRunBesideOthers, type FrameworkStart } from './start.ts';
 
@@ -31,9 +31,6 @@ const RAW_COVERAGE = /(?:^|\/)(?:\.coverage|\.nyc_output\/)|\.(?:gcda|profraw)$/
 /** The folders that no report shows, but into which tests may write what a later step publishes. */
 const GENERATED_DOCUMENTS =
   /(?:^|\/)(?:build\/docs|target\/(?:generated-(?!(?:test-)?sources\/)[\w-]+|(?:\w+\/)?apidocs))\//;
-
-/** The files from which pytest learns which tests to repeat. Without them, it runs all. */
-const LAST_FAILED = /\.pytest_cache\/v\/cache\/(?:lastfailed|stepwise)$/;
 
 /**
  * The error for a start without tests. The framework then runs by itself, because it must say whether having no tests
@@ -94,7 +91,10 @@ export class DividedStart implements Entering {
   /** The start as each worker that has run these tests has reported it. */
   readonly reported: FrameworkStart[] = [];
   readonly onUnrestored = (paths: readonly string[]): void => {
-    this.#unrestored ??= paths.find((path) => isOutput(path) && !path.endsWith('.log'));
+    const readsFailures = this.framework.installed?.includes('.pytest_cache') === true;
+    const matters = (path: string): boolean =>
+      LAST_FAILED.test(path) ? readsFailures : isOutput(path) && !path.endsWith('.log');
+    this.#unrestored ??= paths.find(matters);
   };
   readonly #options: DividedStartOptions;
   /** A file that was changed or created during the tests, and that a retry has found in that state. */

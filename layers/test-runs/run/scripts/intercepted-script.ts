@@ -14,10 +14,13 @@ import { readStarts, type FrameworkStart } from './start.ts';
 /** Matches the usual names of files that a test writes if they are missing, and compares with afterwards. */
 const SNAPSHOT = /snapshot|\.snap$|golden|baseline|approved|cassette|testdata/i;
 
+/** The files from which pytest learns which tests to repeat. Without them, it runs all. */
+export const LAST_FAILED = /\.pytest_cache\/v\/cache\/(?:lastfailed|stepwise)$/;
+
 export interface Entering {
   /** The folder in which the workspace follows and restores files. */
   readonly scope: string;
-  /** Called with the changed uploads and the new snapshots that a reset leaves as they are. */
+  /** Called with the changed uploads, new snapshots and records of failures that a reset leaves as they are. */
   readonly onUnrestored: (paths: readonly string[]) => void;
 }
 
@@ -141,8 +144,10 @@ export class InterceptedScript {
         const isAlone = !start.hasNeighbours && activity.equals(await readActivity());
         const uploaded = copy.startingFiles;
         const checked = [
-          ...branch.changedPaths().filter((path) => uploaded.has(path)),
-          ...branch.newPaths().filter((path) => SNAPSHOT.test(path) && isInScope(path, scope)),
+          ...branch.changedPaths().filter((path) => uploaded.has(path) || LAST_FAILED.test(path)),
+          ...branch
+            .newPaths()
+            .filter((path) => (SNAPSHOT.test(path) || LAST_FAILED.test(path)) && isInScope(path, scope)),
         ];
         onUnrestored(checked.filter((path) => !(isAlone && isInScope(path, scope))));
         if (isAlone) await branch.reset(stop).catch(failScriptIfLost);

@@ -19,7 +19,7 @@ function leader() {
   const forge = {
     statusesOf: async (commit: string) => (shown.has(commit) ? [shown.get(commit)] : []),
     async postStatus(commit: string, status: CommitStatus) {
-      if (failures.has(commit)) throw failures.get(commit);
+      if (failures.has(commit)) throw failures.get(commit)!;
       shown.set(commit, status);
     },
   };
@@ -82,7 +82,8 @@ it.each(['a failed request', 'a former leader'])('a late status from %s does not
   await workFor(FORGE_TIMES.doubtMs / 2);
   shown.set(commit, { ...shown.get(commit)!, state: 'success' });
   await workFor(FORGE_TIMES.doubtMs);
-  expect([shown.get(commit)?.state, isDone()]).toEqual(['error', true]);
+  expect(shown.get(commit)?.state).toBe('error');
+  expect(isDone()).toBe(true);
 });
 
 it('a leader posts nothing if it has been replaced without knowing', async () => {

@@ -62,10 +62,12 @@ describe('a job that asks for reuse', () => {
       const { replica, ...commands } = waiting({ resourceGroup: 'staging' });
       replica.local(submit(2, { spec: { reuse: {}, resourceGroup: 'staging' } }));
       replica.reload();
-      expect([replica.job(1), replica.job(2)]).toMatchObject([{ why: 'reuse' }, { why: 'resourceGroup' }]);
+      expect(replica.job(1)).toMatchObject({ why: 'reuse' });
+      expect(replica.job(2)).toMatchObject({ why: 'resourceGroup' });
       replica.system(commands[outcome]);
       if (outcome === 'miss') {
-        expect([replica.job(1), replica.job(2)]).toMatchObject([{ state: 'queued' }, { why: 'resourceGroup' }]);
+        expect(replica.job(1).state).toBe('queued');
+        expect(replica.job(2)).toMatchObject({ why: 'resourceGroup' });
         replica.system(assign(1, 1), ended(1, 1));
       }
       expect(replica.job(2)).toMatchObject({ why: 'reuse' });
@@ -90,7 +92,8 @@ describe('a job that asks for reuse', () => {
     replica.system(miss, assign(2, 1));
     replica.at += 1000;
     replica.system(ended(2, 1));
-    expect([replica.job(2).state, whyNotReusable(replica.job(2))]).toEqual(['succeeded', expected]);
+    expect(replica.job(2).state).toBe('succeeded');
+    expect(whyNotReusable(replica.job(2))).toBe(expected);
   });
 
   it('succeeds with the outputs of its source, and releases the jobs that wait for it', () => {

@@ -102,9 +102,10 @@ function inUnits(all: readonly Environment[]): readonly { readonly name: string;
   const ordered = new Set<Environment>();
   while (ordered.size < all.length) {
     const waiting = all.filter((one) => !ordered.has(one));
-    const next = waiting.find((one) => needs(one).every((other) => ordered.has(other)));
-    if (next === undefined) throw new NotDivided('its environments depend on each other in a cycle');
-    ordered.add(next);
+    // Like tox, this takes all that are ready before any that depends on them.
+    const ready = waiting.filter((one) => needs(one).every((other) => ordered.has(other)));
+    if (ready.length === 0) throw new NotDivided('its environments depend on each other in a cycle');
+    for (const one of ready) ordered.add(one);
   }
   return Array.from(ordered, (one) => ({ name: one.name, unit: units.get(one) ?? one.name }));
 }

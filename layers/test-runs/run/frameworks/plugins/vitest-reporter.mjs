@@ -136,7 +136,7 @@ class Reporter {
 
   /** @param {TestSpecification[]} found */
   async list(found) {
-    const isOrdered = found.some((file) => unitOf(file) === batch.SERIAL);
+    const isOrdered = batch.runsAll || found.some((file) => unitOf(file) === batch.SERIAL);
     const files = isOrdered ? await new this.vitest.config.sequence.sequencer(this.vitest).sort(found) : found;
     const divided = batch.split === 'test' ? files.filter(({ pool }) => pool !== 'typescript') : [];
     const collected = divided.length > 0 ? await this.vitest.collectTests(divided) : null;

@@ -9,18 +9,20 @@ from typing import Any, Iterator
 import pytest
 
 SESSION_HOOKS = ("cmdline_main", "runtestloop", "sessionfinish", "terminal_summary", "unconfigure")
+# Only the controller of xdist calls these.
+CONTROLLER_HOOKS = ("configure_node", "testnodeready", "testnodedown", "xdist_setupnodes")
 # The session hooks of these plugins only report or clean up, or their checks are handled elsewhere. No observation can
 # replace this list: a hook that limits a sum over all tests does nothing in the listing, and nothing in any batch.
 KNOWN_PLUGINS = re.compile(
     r"(_pytest|quorate_\w+|xdist|syrupy|inline_snapshot|_hypothesis_pytestplugin|flaky|pyfakefs|xprocess|allure_pytest"
     r"|pytest_(asyncio|benchmark|cov|django|html|jsonreport|mock|playwright|pretty|recording|rerunfailures|retry"
-    r"|subtests|sugar|timeout))\b"
+    r"|metadata|randomly|subtests|sugar|timeout))\b"
 )
 
 
-def session_hooks(config: pytest.Config) -> Iterator[str]:
+def session_hooks(config: pytest.Config, names: tuple[str, ...] = SESSION_HOOKS) -> Iterator[str]:
     """Yields names such as `pytest_sessionfinish of conftest`."""
-    for name in SESSION_HOOKS:
+    for name in names:
         for hook in getattr(config.hook, "pytest_" + name).get_hookimpls():
             module = getattr(hook.function, "__module__", None) or hook.plugin_name
             is_known = KNOWN_PLUGINS.match(module) and not module.endswith("conftest")

@@ -50,10 +50,15 @@ def ask() -> None:
     own_handler = signal.getsignal(signal.SIGTERM)
     if os.path.exists(os.path.join(os.environ["QUORATE_TEST_IN"], "assistant")):
         signal.signal(signal.SIGTERM, signal.SIG_IGN)
+    # A shell continues after Ctrl-C unless this process dies of the signal.
+    interrupt_handler = signal.getsignal(signal.SIGINT)
+    if interrupt_handler is signal.default_int_handler:
+        signal.signal(signal.SIGINT, signal.SIG_DFL)
     code = os.spawnv(os.P_WAIT, "/bin/sh", ["sh", script, "python", sys.executable, *own_arguments()])
     if code != RUN:
         os._exit(1 if code < 0 else code)
     signal.signal(signal.SIGTERM, own_handler)
+    signal.signal(signal.SIGINT, interrupt_handler)
     # A framework that the tests start is a part of them, so the hooks are removed.
     shims = os.path.join(os.environ.pop("QUORATE_TEST_STARTS"), "bin")
     if "PATH" in os.environ:
