@@ -7,7 +7,8 @@ function connected() {
   const replica = TestReplica.founded();
   replica.system({ kind: 'raiseLevel', level: 6 });
   replica.local(connectRepository('app'));
-  return { replica, ...replica.state.of(GitlabTables) };
+  const { repositoryEvents, repositoryHeads } = replica.state.of(GitlabTables);
+  return { replica, repositoryEvents, repositoryHeads };
 }
 
 it('keeps at most two equal deliveries waiting', () => {
