@@ -59,10 +59,7 @@ export function isListedCheckout(folder: string): boolean {
   return existsSync(folder + CHECKOUT_LIST_SUFFIX);
 }
 
-/**
- * Returns the committed files of a folder in such a checkout. Any file that the job has added may be ignored, because
- * the job may lack some of the files `.gitignore`.
- */
+/** Returns the committed files of a folder in such a checkout. */
 export async function entriesInListedCheckout(checkout: string, folder: string): Promise<readonly ScannedEntry[]> {
   const prefix = `.${folder.slice(checkout.length)}/`;
   const listed = (await readFile(checkout + CHECKOUT_LIST_SUFFIX, 'utf8')).split('\0');
@@ -76,10 +73,10 @@ async function describeAll(folder: string, listed: readonly string[]): Promise<r
   const prefix = join(folder, '_').slice(0, -1);
   const all = Array.from(paths, (path) => describe(prefix + path, path)).filter((entry) => entry !== null);
   // A symlink may have replaced a folder whose files git still lists, so paths below a symlink are dropped.
-  const links = new Set(all.filter(({ kind }) => kind === 'symlink').map(({ path }) => path));
+  const isLink = (path: string): boolean => describe(prefix + path, path)?.kind === 'symlink';
   const folders = new Map([['.', false]]);
   const isBelowLink = (path: string): boolean =>
-    folders.getOrInsertComputed(path, () => links.has(path) || isBelowLink(dirname(path)));
+    folders.getOrInsertComputed(path, () => isBelowLink(dirname(path)) || isLink(path));
   const entries = all.filter(({ path }) => !isBelowLink(dirname(path)));
   for (const { kind, path } of all) {
     if (kind !== 'directory' || !existsSync(join(folder, path, '.git'))) continue;

@@ -213,6 +213,8 @@ function childrenOf({ spec: { command, project, reuse } }: Job, earlier: Job): r
 export function isWorthWaiting(job: Job, equal: Job): boolean {
   if (whyNotReusable(equal) !== null || !admitsSameChildren(job, equal, false)) return false;
   if (isLive(equal)) return equal.cancel === null && depthOf(equal) >= depthOf(job);
+  // The queued job may need the processors of a parent whose child needs this resource group.
+  if (job.plan.resourceGroup !== null) return false;
   // A job that waits here is not queued, so it would not expire.
   if (equal.state !== 'queued' || depthOf(job) > 0 || job.spec.queueTimeout !== undefined) return false;
   return equal.plan.queue === job.plan.queue && equal.plan.priority >= job.plan.priority;

@@ -4,6 +4,7 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import { describeAt, type ScannedEntry } from '../../../../node/blobs/trees/index.ts';
 import { UsageError } from '../../../../node/client/usage-error.ts';
 import { isWithin, realPathOf } from './copied-folders.ts';
+import { isVirtualEnvironment } from './python-environments.ts';
 
 // This file finds and classifies what git ignores in a project. Paths are relative to the project's root.
 
@@ -15,13 +16,13 @@ export interface Omitted {
   readonly reason: 'secret' | 'large' | 'rebuilt';
 }
 
-/** Matches the names of repositories and caches, which are no sources even if git does not ignore them. */
+/** Matches `.git`, and the names of the caches that tools keep in a project. */
 export const TOOL_CACHES =
-  /^(?:\.(?:git|hg|svn|jj|quorate(?:-.*)?|(?:pytest|mypy|ruff)_cache|tox|nox|gradle|turbo)|__pycache__)$/;
-const REPORTS_AND_SETTINGS =
-  /^(?:\.(?:idea|vscode|DS_Store|quorate.*|nyc_output|coverage(?:\..*)?)|htmlcov|lcov-report|test-results|playwright-report|.*\.(?:swp|tsbuildinfo))$/;
+  /^(?:\.(?:git|quorate(?:-.*)?|(?:pytest|mypy|ruff)_cache|tox|nox|gradle|turbo)|__pycache__)$/;
+const OTHER_STATE =
+  /^(?:\.(?:hg|svn|jj|idea|vscode|DS_Store|quorate.*|nyc_output|coverage(?:\..*)?)|htmlcov|lcov-report|test-results|playwright-report|.*\.(?:swp|tsbuildinfo))$/;
 /** Matches the names of reports, and of the state that tools keep and can create again. */
-const TOOL_STATE = new RegExp(`${TOOL_CACHES.source}|${REPORTS_AND_SETTINGS.source}`);
+const TOOL_STATE = new RegExp(`${TOOL_CACHES.source}|${OTHER_STATE.source}`);
 /** Matches the caches of Vite. A copy cannot use them, because their keys contain the folder of the project. */
 const VITE_CACHE = /\/\.(?:vite|vite-temp|vitest-cache)$/;
 
@@ -64,15 +65,10 @@ export function findIgnored(root: string, sources: readonly ScannedEntry[], skip
 }
 
 /**
- * Yields a path and all that can be read below it, except what has a `skipped` name.
+ * Yields a path and all that can be read below it, without the state of tools.
  * @param source the real location of the path
  */
-export function* walkReadable(
-  root: string,
-  path: string,
-  source = `${root}/${path}`,
-  skipped = TOOL_STATE,
-): Generator<ScannedEntry, void> {
+export function* walkReadable(root: string, path: string, source = `${root}/${path}`): Generator<ScannedEntry, void> {
   try {
     const entry = describeAt(source, path);
     if (entry.kind === 'file') accessSync(source, constants.R_OK);
@@ -83,7 +79,7 @@ export function* walkReadable(
     return;
   }
   for (const { name } of entriesOrNone(source))
-    if (!skipped.test(name)) yield* walkReadable(root, join(path, name), `${source}/${name}`, skipped);
+    if (!TOOL_STATE.test(name)) yield* walkReadable(root, join(path, name), `${source}/${name}`);
 }
 
 /** Returns the entries of those paths that fit into the limits, each and together. The smallest are chosen first. */
@@ -167,4 +163,9 @@ export function entriesOrNone(folder: string): readonly Dirent[] {
     // Callers also ask for folders that may not exist, and an unreadable folder has nothing that could be copied.
     return [];
   }
+}
+
+/** Returns whether a folder has installed dependencies. */
+export function isInstalled(root: string, path: string): boolean {
+  return basename(path) === 'node_modules' || isVirtualEnvironment(join(root, path));
 }

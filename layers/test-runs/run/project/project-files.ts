@@ -1,12 +1,8 @@
 import { existsSync, statSync } from 'node:fs';
-import { basename, delimiter, dirname, join, relative, resolve } from 'node:path';
+import { basename, delimiter, join, relative, resolve } from 'node:path';
 import { quote } from '../../../../src/base/text.ts';
 import type { ScannedEntry } from '../../../../node/blobs/trees/index.ts';
-import {
-  entriesInListedCheckout,
-  folderRepository,
-  isListedCheckout,
-} from '../../../../node/client/folder-repository.ts';
+import { folderRepository, isListedCheckout } from '../../../../node/client/folder-repository.ts';
 import { UsageError } from '../../../../node/client/usage-error.ts';
 import type { WorkerSettings } from '../settings/settings.ts';
 import { type Corrections, editableReferences, findCorrections, folderMentionedIn } from './corrections.ts';
@@ -15,17 +11,18 @@ import {
   cachesIn,
   findIgnored,
   includedPath,
+  isInstalled,
   isLikelySecret,
   type Omitted,
-  TOOL_CACHES,
   walkReadable,
   ignoredEntriesWithinLimits,
 } from './ignored-files.ts';
+import { sourcesInListedCheckout } from './listed-sources.ts';
 import { frameworkMayUse, frameworkUses } from './languages.ts';
 import { findLaunchedEnvironment, type LaunchedEnvironment, type PythonLauncher } from './launched-environment.ts';
 import type { ProjectLocation } from './locate-project.ts';
 import { pathInWorkFolder, foldersFrom, isWithin, type CopiedFolder, realPathOf } from './copied-folders.ts';
-import { environmentsInUse, importPathsOf, isVirtualEnvironment } from './python-environments.ts';
+import { environmentsInUse, importPathsOf } from './python-environments.ts';
 import type { RunSecrets } from './run-secrets.ts';
 import {
   allExportsOf,
@@ -102,9 +99,11 @@ const CREATES_ENVIRONMENT = /(?:-m\s*venv|\bvirtualenv|\buv (?:venv|sync))\b/;
 export async function findProjectFiles(request: ProjectFilesRequest): Promise<ProjectFiles> {
   const { root, folder, site, workers } = request;
   const checkout = foldersFrom(root).find(isListedCheckout);
-  const listing = checkout !== undefined ? entriesInListedCheckout(checkout, root) : folderRepository(root).entries();
+  const containsSecret = (text: string): boolean => request.jobSecrets?.areIn(text) === true;
+  const listing =
+    checkout === undefined ? folderRepository(root).entries() : sourcesInListedCheckout(checkout, root, containsSecret);
   const [tracked, launched] = await Promise.all([listing, findLaunchedEnvironment(request)]);
-  const ignored = checkout === undefined ? findIgnored(root, tracked) : findIgnored(root, tracked, TOOL_CACHES);
+  const ignored = findIgnored(root, tracked);
   const results = request.results === undefined ? null : relative(root, real(request.results));
   const environments = environmentsToCopy(request, launched);
   const { folders, files } = namedPaths(request, ignored, environments);
@@ -121,7 +120,7 @@ export async function findProjectFiles(request: ProjectFilesRequest): Promise<Pr
   const places = withOtherNames(request, [{ source: root, path: PROJECT }, ...shared], environments);
   const named = files.filter((path) => !isShared(path) && !path.split('/').includes('.git'));
   const others = ignored.filter((path) => !isShared(path) && !named.some((one) => isWithin(path, one)));
-  const chosen = chooseIgnored(request, others, checkout !== undefined);
+  const chosen = chooseIgnored(request, others, containsSecret);
   const added = [...chosen.entries, ...named.flatMap((path) => [...walkReadable(root, path, real(join(root, path)))])];
   const all = new Map([...tracked, ...added].map((entry) => [entry.path, entry]));
   const isReport = (path: string): boolean => results !== null && isWithin(path, results);
@@ -133,12 +132,7 @@ export async function findProjectFiles(request: ProjectFilesRequest): Promise<Pr
   const omitted = [...chosen.omitted, ...caches].filter(
     ({ path, reason }) => (reason === 'large' || !isIncluded(path)) && !isReport(path),
   );
-  // Git lists the folders of submodules and nested repositories. In a listed checkout, any folder may be one.
-  const nested =
-    checkout === undefined
-      ? tracked.filter(({ kind }) => kind === 'directory').map(({ path }) => path)
-      : foldersOf(sources);
-  const repositories = ['', ...nested]
+  const repositories = ['', ...tracked.flatMap(({ kind, path }) => (kind === 'directory' ? path : []))]
     .map((path) => ({ path: join(path, '.git'), isIncluded: isIncluded(join(path, '.git')) }))
     .filter(({ path }) => existsSync(join(root, path)));
   const contents = { sources, ignored: new Set(added.map(({ path }) => path)), repositories, omitted };
@@ -152,15 +146,6 @@ export async function findProjectFiles(request: ProjectFilesRequest): Promise<Pr
     afterPreparing: launched.kind === 'prepared' ? launched.note : '',
   };
   return { root, cwd, ...contents, dependencies, outside, env, ...scripts, unlisted, corrections, usesShell: true };
-}
-
-/** Returns the folders among the entries, and those above them. */
-function foldersOf(entries: readonly ScannedEntry[]): ReadonlySet<string> {
-  const folders = new Set<string>();
-  for (const { kind, path } of entries)
-    for (let at = kind === 'directory' ? path : dirname(path); at !== '.' && !folders.has(at); at = dirname(at))
-      folders.add(at);
-  return folders;
 }
 
 /**
@@ -191,16 +176,13 @@ export function findNamedFiles(request: ProjectFilesRequest): ProjectFiles {
   };
 }
 
-/**
- * Chooses the ignored files that workers get: all except what they build, what is too large, and likely secrets.
- * @param mayBeSources set if git might not ignore them, so that none may be left out for its size, or as a report
- */
+/** Chooses the ignored files that workers get: all except what they build, what is too large, and likely secrets. */
 function chooseIgnored(
   request: ProjectFilesRequest,
   paths: readonly string[],
-  mayBeSources: boolean,
+  containsSecret: (text: string) => boolean,
 ): { readonly entries: readonly ScannedEntry[]; readonly omitted: readonly Omitted[] } {
-  const { root, folder, site, command, framework, workers, jobSecrets } = request;
+  const { root, folder, site, command, framework, workers } = request;
   const isPreparedThere = site === 'cluster' && workers.prepare !== undefined;
   const inProject = (path: string): string => relative(root, resolve(folder, path));
   const installed = (framework.installed ?? []).map(inProject);
@@ -216,14 +198,11 @@ function chooseIgnored(
   // Paths that the framework names are copied whole, even if they are the state of a tool or part of a large folder.
   const asked = isPreparedThere ? [] : installed.filter((path) => !/^(?:\.\.(?:\/|$)|$)/.test(path));
   const whole = asked.filter((path) => !isInstalled(root, path));
-  const fitting = mayBeSources
-    ? new Map(other.map((path) => [path, [...walkReadable(root, path, join(root, path), TOOL_CACHES)]]))
-    : ignoredEntriesWithinLimits(root, other);
+  const fitting = ignoredEntriesWithinLimits(root, other);
   const found = [
     ...[...fitting.values()].flat(),
     ...whole.flatMap((path) => [...walkReadable(root, path, real(join(root, path)))]),
   ];
-  const containsSecret = (text: string): boolean => jobSecrets?.areIn(text) === true;
   const { secret = [], entries = [] } = Object.groupBy(found, (entry) =>
     site === 'cluster' && isLikelySecret(entry, containsSecret) ? 'secret' : 'entries',
   );
@@ -344,10 +323,6 @@ function withOtherNames(
 
 function rootNames({ root, env }: ProjectFilesRequest): readonly string[] {
   return [root, ...foldersFrom(env['PWD'] ?? root).filter((path) => path !== root && realPathOf(path) === root)];
-}
-
-function isInstalled(root: string, path: string): boolean {
-  return basename(path) === 'node_modules' || isVirtualEnvironment(join(root, path));
 }
 
 function isFolder(path: string): boolean {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ResultSearch } from '../../../../node/server/reuse/result-search.ts';
+import { isWorthWaiting, ResultSearch } from '../../../../node/server/reuse/result-search.ts';
 import type { Job } from '../../../../src/jobs/job.ts';
 import { LATEST_LEVEL } from '../../../../src/state/tables/cluster-level.ts';
 import { I1, R1, R2, register, submit, TestReplica } from '../../../src/builders.ts';
@@ -50,3 +50,13 @@ it.each([
     expect(await search.find(replica.job(1), key)).toMatchObject(outcome);
   },
 );
+
+it.each([
+  [{}, true],
+  [{ resourceGroup: 'staging' }, false],
+])('a job with %j waits for an equal one that is queued: %s', (spec, expected) => {
+  const replica = TestReplica.founded();
+  replica.system({ kind: 'raiseLevel', level: LATEST_LEVEL });
+  replica.local(submit(1), submit(2, { spec }));
+  expect(isWorthWaiting(replica.job(2), replica.job(1))).toBe(expected);
+});

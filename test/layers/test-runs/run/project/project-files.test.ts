@@ -415,14 +415,24 @@ describe('a worker on a cluster', () => {
   });
 });
 
-it('a job that lists its inputs uploads all that it has added, except caches', async () => {
-  const added = ['.quoraterc', 'replaced/test_a.py', 'sub/test-results/a.txt', 'test-results/a.txt'];
+it.each([[[]], [['sub']]])('a job that lists its inputs has added sources, with --include %j', async (include) => {
+  const added = [
+    '.quoraterc',
+    'dist/.svn/entries',
+    'replaced/test_a.py',
+    'sub/test-results/a.txt',
+    'test-results/a.txt',
+  ];
+  const withheld = ['.env', '__pycache__/a.pyc', 'dist/node_modules/a/index.js'];
   const { open } = await machineWith({
     [`app${CHECKOUT_LIST_SUFFIX}`]: './replaced\0',
-    ...Object.fromEntries([...added, '__pycache__/a.pyc'].map((path) => [`app/${path}`, ''])),
+    ...Object.fromEntries([...added, ...withheld].map((path) => [`app/${path}`, ''])),
   });
-  const { inWorker } = await open('app');
+  const { inWorker, files, notices } = await open('app', { command: ['pytest'], name: 'pytest', workers: { include } });
   expect(await inWorker('cd project; find . -type f | sort')).toBe(added.map((path) => `./${path}\n`).join(''));
+  // `--prepare` would take ignored files for outdated.
+  expect(added.filter((path) => files.ignored.has(path))).toEqual([]);
+  expect(notices.join()).toContain('.env');
 });
 
 it('a job that lists its inputs uploads its submodules and nested repositories', async () => {
@@ -434,4 +444,10 @@ it('a job that lists its inputs uploads its submodules and nested repositories',
   for (const folder of ['app/lib', 'app/deps/clone']) git('init', folder);
   const { paths } = await open('app');
   expect(paths).toEqual(expect.arrayContaining(['project/lib/.git/HEAD', 'project/deps/clone/.git/HEAD']));
+});
+
+it('a job that lists its inputs uploads a link that has replaced a committed folder', async () => {
+  const files = { [`app${CHECKOUT_LIST_SUFFIX}`]: './dist/a\0', 'app/out/a': '' };
+  const { inWorker } = await (await machineWith(files, { 'app/dist': 'out' })).open('app');
+  expect(await inWorker('readlink project/dist')).toBe('out\n');
 });
