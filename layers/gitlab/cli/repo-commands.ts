@@ -22,7 +22,10 @@ export const REPO = defineCommand({
           choices: ['gitea', 'github'],
         },
         '--ca <FILE>': 'CA certificates in PEM to verify the forge with',
-        '--protected-tag <NAME>': { help: 'treat this tag as protected; it may end with *', repeatable: true },
+        '--protected-tag <NAME>': {
+          help: 'treat this tag as protected; it may end with *, which matches no slash',
+          repeatable: true,
+        },
         '--fork-pool <NAME>': 'run the jobs of forks only in this pool',
         '--fork-network <MODE>': { help: 'network access of the jobs of forks', choices: ['outgoing', 'none'] },
         '--queue <NAME>': 'queue for the jobs',

@@ -105,7 +105,7 @@ export async function withPullRequests(
   commits: ListedRefs['commits'],
   signal: AbortSignal,
 ): Promise<Refs> {
-  const requests = await readPullRequests(forge, signal);
+  const requests = await forge.openPullRequests(signal);
   const refs = new Map<string, RefPosition>();
   for (const request of requests) {
     const position = positionOfPullRequest(request, commits);
@@ -113,14 +113,6 @@ export async function withPullRequests(
   }
   for (const [ref, commit] of commits) refs.set(ref, { commit });
   return refs;
-}
-
-async function readPullRequests(forge: ForgeClient, signal: AbortSignal): ReturnType<ForgeClient['openPullRequests']> {
-  // Gitea answers with 404 if the repository is empty or has no pull requests.
-  return await forge.openPullRequests(signal).catch((error: unknown) => {
-    if (error instanceof OutsideFailure && error.status === 404) return [];
-    throw error;
-  });
 }
 
 /**

@@ -17,6 +17,9 @@ const repositorySchema = z.object({
   id: z.number(),
   html_url: z.string(),
   default_branch: z.string(),
+  empty: z.boolean().nullish(),
+  mirror: z.boolean().nullish(),
+  has_pull_requests: z.boolean().nullish(),
   object_format_name: z.string().nullish(),
   permissions: z.object({ push: z.boolean().nullish() }).nullish(),
 });
@@ -108,13 +111,31 @@ export class ForgeClient {
 
   /** Returns a pull request, or null unless it is open. As in the list, one that is too large counts as closed. */
   async openPullRequest(number: number, signal: AbortSignal): Promise<PullRequest | null> {
-    const answer = this.#read(`/pulls/${number}`, pullRequestSchema, signal);
-    const found = await answer.catch(nullIfMissing).catch(nullIfTooLarge);
+    const found = await this.#read(`/pulls/${number}`, pullRequestSchema, signal).catch(async (error: unknown) => {
+      if (!isMissing(error)) return nullIfTooLarge(error);
+      // A token that may not see pull requests gets the same answer, and then this fails.
+      await this.#listPullRequests('per_page=1&limit=1', signal).catch(nullIfTooLarge);
+      return null;
+    });
     return found?.state === 'open' ? found : null;
   }
 
   openPullRequests(signal: AbortSignal): Promise<readonly PullRequest[]> {
-    return readPages((page) => this.#read(`/pulls?state=open&${page}`, z.array(pullRequestSchema), signal));
+    return readPages((page) => this.#listPullRequests(page, signal));
+  }
+
+  /** Gitea answers with 404 if the repository can have no pull requests, and also if the token may not see them. */
+  async #listPullRequests(page: string, signal: AbortSignal): Promise<readonly PullRequest[]> {
+    const list = (): Promise<readonly PullRequest[] | null> =>
+      this.#read(`/pulls?state=open&${page}`, z.array(pullRequestSchema), signal).catch(nullIfMissing);
+    const listed = await list();
+    if (listed !== null) return listed;
+    const { empty, mirror, has_pull_requests: hasPullRequests } = await this.describe(signal);
+    if (empty || mirror || hasPullRequests === false) return [];
+    // The repository may have got its first commit meanwhile.
+    const again = await list();
+    if (again === null) throw new OutsideFailure('the user of the token may not read pull requests');
+    return again;
   }
 
   /** Returns the latest status of each context. */
@@ -213,6 +234,10 @@ function nullIfTooLarge(error: unknown): null {
 }
 
 function nullIfMissing(error: unknown): null {
-  if (error instanceof OutsideFailure && error.status === 404) return null;
+  if (isMissing(error)) return null;
   throw error;
+}
+
+function isMissing(error: unknown): boolean {
+  return error instanceof OutsideFailure && error.status === 404;
 }

@@ -269,6 +269,21 @@ describe(
       expect(await repo.logOf(commit)).toContain('files of Git LFS are not fetched');
     });
 
+    it('is not connected with a token that cannot see pull requests, unless the repository has none', async () => {
+      await gitea.addUser('bot');
+      await gitea.ask('POST /orgs', { username: 'blind' });
+      await gitea.ask('POST /orgs/blind/repos', { name: 'app', private: true, auto_init: true });
+      const rights = { permission: 'write', units_map: { 'repo.code': 'write' }, includes_all_repositories: true };
+      const team = await gitea.ask('POST /orgs/blind/teams', { name: 'code', ...rights });
+      await gitea.ask(`PUT /teams/${team.id}/members/bot`);
+      const { sha1 } = await gitea.ask('POST /users/bot/tokens', { name: 'ci', scopes: ['write:repository'] }, 'bot');
+      const { quorate } = await createTeam(cluster(), 'blind', gitea.url);
+      const connect = () => quorate(['repo', 'connect', `${gitea.url}/blind/app`, '--json'], `${sha1}\n`);
+      expect((await connect()).stderr).toContain('may not read pull requests');
+      await gitea.ask('PATCH /repos/blind/app', { has_pull_requests: false });
+      expect((await connect()).code).toBe(0);
+    });
+
     it('fails for a release in a generated child', async () => {
       const child = JSON.stringify({ publish: { script: 'true', release: { tag_name: 'v1', description: 'First' } } });
       const generate = { stage: 'build', script: `echo '${child}' >child.yml`, artifacts: { paths: ['child.yml'] } };

@@ -45,7 +45,10 @@ export function trustOfRef(
   { protectedTags = [] }: RepositorySettings,
   isProtectedBranch: boolean,
 ): RefTrust {
-  const isProtected = kind === 'tag' ? matchesAnyName(protectedTags, name) : isProtectedBranch;
+  // As in the rules of GitHub, `*` matches no slash.
+  const matches = (pattern: string): boolean =>
+    matchesAnyName([pattern], name) && !name.includes('/', pattern.replace(/\*$/, '').length);
+  const isProtected = kind === 'tag' ? protectedTags.some(matches) : isProtectedBranch;
   return isProtected ? 'protected' : 'unprotected';
 }
 
