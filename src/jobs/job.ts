@@ -124,8 +124,8 @@ export interface AttemptEnd {
   readonly causedBy?: 'machine' | 'preparation' | 'stoppedRunner';
 }
 
-/** The words in the reason of an attempt that has run without some of its limits. */
-export const UNENFORCED_LIMITS = 'its machine could not enforce its limits';
+/** The words of the only note in an attempt's `reason` that says nothing about that one run. */
+export const IGNORED_IMAGE_FIELDS = 'has fields without effect';
 
 /** The tree of the files that an attempt produced. */
 export interface AttemptOutputTree {

@@ -3,7 +3,7 @@ import type { CacheSection } from '../access/cache-section.ts';
 import type { JobId } from '../base/ids.ts';
 import { LIMITS } from '../base/limits.ts';
 import { parseDuration } from '../base/units.ts';
-import { type EndedAttempt, type FinalJob, isFinal, type Job, UNENFORCED_LIMITS } from './job.ts';
+import { type EndedAttempt, type FinalJob, IGNORED_IMAGE_FIELDS, isFinal, type Job } from './job.ts';
 import { wasCancelledBy } from './lifecycle.ts';
 import { ranOutOfMemory } from './more-memory.ts';
 import { type ResultKey, SYSTEM_LABEL } from './reuse.ts';
@@ -51,7 +51,7 @@ export function whyNotReusable(job: Job): 'tainted' | 'unsuccessful' | null {
   if (past.some(hasFailed)) return 'unsuccessful';
   if (reuse?.kind === 'miss' && reuse.miss.cause === 'fresh' && reuse.miss.earlier !== undefined) return 'unsuccessful';
   if (endedWithoutVerdict(job)) return 'unsuccessful';
-  if (past.some(lackedLimits)) return 'tainted';
+  if (past.some(hasFlaw)) return 'tainted';
   return reuse?.kind === 'miss' && reuse.isTainted === true ? 'tainted' : null;
 }
 
@@ -67,7 +67,7 @@ export function tainted<Marked extends Job>(job: Marked): Marked {
  * without its result. A parent that cancels its own child has decided that by itself.
  */
 export function taintsParent(child: FinalJob, parent: JobId): boolean {
-  if (child.past.some((attempt) => hasFailed(attempt) || lackedLimits(attempt))) return true;
+  if (child.past.some((attempt) => hasFailed(attempt) || hasFlaw(attempt))) return true;
   return child.state !== 'succeeded' && !wasCancelledBy(child, jobPrincipalId(parent));
 }
 
@@ -76,8 +76,9 @@ function hasFailed(attempt: EndedAttempt): boolean {
   return attempt.outcome === 'failed' || attempt.outcome === 'timedOut' || ranOutOfMemory(attempt);
 }
 
-function lackedLimits({ reason }: EndedAttempt): boolean {
-  return reason?.includes(UNENFORCED_LIMITS) === true;
+/** Whether the machine has noted a problem with a success, such as output that it could not store, or unenforced limits. */
+function hasFlaw({ outcome, reason }: EndedAttempt): boolean {
+  return outcome === 'succeeded' && reason?.split('; ').some((note) => !note.includes(IGNORED_IMAGE_FIELDS)) === true;
 }
 
 function endedWithoutVerdict({ state }: Job): boolean {

@@ -131,7 +131,7 @@ export class EventIntake {
       }
     }
     const head = repositoryHeads.get(headKey(event));
-    const seen = await lookAtRef(forge, repository, event.ref, signal);
+    const seen = await lookAtRef(forge, repository, event, signal);
     const ofCommit = repositoryEvents.by.commit.of(commitKey(event)).from();
     const previous = repositoryEvents.get(head?.event ?? '');
     const judgement = judgeEvent(event, {

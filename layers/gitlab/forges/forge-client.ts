@@ -92,9 +92,11 @@ export class ForgeClient {
     return this.#requests.open(this.#gitUrl(path), this.#forGit(request));
   }
 
-  async isProtected(branch: string, signal: AbortSignal): Promise<boolean> {
+  /** @param mayBeUnrecorded set if git has just listed the branch. Gitea's API knows a new one a moment later. */
+  async isProtected(branch: string, signal: AbortSignal, mayBeUnrecorded = false): Promise<boolean> {
     const path = `/branches/${branch.split('/').map(encodeURIComponent).join('/')}`;
     const found = await this.#read(path, z.object({ protected: z.boolean() }), signal).catch(nullIfMissing);
+    if (found === null && mayBeUnrecorded) throw new OutsideFailure('the forge does not know a new branch yet');
     return found?.protected === true;
   }
 

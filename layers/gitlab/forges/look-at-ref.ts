@@ -3,8 +3,10 @@ import type { RefTrust } from '../../../src/jobs/ref-trust.ts';
 import { trustOfRef } from '../rules/forges/preparation.ts';
 import { isFromOtherRepository, type PullRequest, pullRequestVariables } from '../rules/forges/pull-request.ts';
 import { COMMIT_ID, parseRef, type RefPosition, type Repository } from '../rules/forges/repository.ts';
+import type { EventWithRef } from '../rules/forges/repository-event.ts';
 import type { VariableValues } from '../rules/job/variables.ts';
 import type { ForgeClient } from './forge-client.ts';
+import { FORGE_TIMES } from './forge-context.ts';
 
 /** A pull request without a branch must not look like one of the repository itself. */
 const NO_SOURCE_PROJECT = {
@@ -22,13 +24,13 @@ export interface SeenRef {
 }
 
 /**
- * Asks the forge about a ref. Returns null if it is deleted or closed.
+ * Asks the forge about the ref of an event. Returns null if it is deleted or closed.
  * @throws OutsideFailure
  */
 export async function lookAtRef(
   forge: ForgeClient,
   { settings }: Repository,
-  ref: string,
+  { ref, createdAt }: EventWithRef,
   signal: AbortSignal,
 ): Promise<SeenRef | null> {
   const parsed = parseRef(ref);
@@ -37,7 +39,8 @@ export async function lookAtRef(
   const { commits, defaultBranch } = await forge.listRefs(['HEAD', ref], signal);
   const commit = commits.get(ref);
   if (commit === undefined) return null;
-  const isProtectedBranch = kind === 'branch' && (await forge.isProtected(name, signal));
+  const isRecent = Date.now() < createdAt + FORGE_TIMES.recordMs;
+  const isProtectedBranch = kind === 'branch' && (await forge.isProtected(name, signal, isRecent));
   return {
     position: { commit },
     trust: trustOfRef(parsed, settings, isProtectedBranch),

@@ -225,9 +225,12 @@ describe('a repository of Gitea', { ...needs('gitea', 'sandboxes'), timeout: 240
     },
   );
 
-  it('includes projects of a forge whose address has a path', async () => {
+  it('includes projects of a forge whose address has a path, and that fails once', async () => {
+    let fetches = -Infinity;
     const proxy = createServer((asked, answer) => {
       const { method, headers, url = '' } = asked;
+      // The first fetch is that of the commit.
+      if (url.includes('/info/refs') && (fetches += 1) === 2) return void answer.writeHead(502).end();
       if (!url.startsWith('/forge/')) return void answer.writeHead(404).end();
       const passed = request(gitea.url + url.slice('/forge'.length), { method, headers }, (answered) =>
         answered.pipe(answer.writeHead(answered.statusCode!, answered.headers)),
@@ -238,9 +241,9 @@ describe('a repository of Gitea', { ...needs('gitea', 'sandboxes'), timeout: 240
     proxy.listen(Number(new URL(forge).port), '127.0.0.1');
     onTestFinished(() => proxy.close().closeAllConnections());
     const repo = await connectNew(cluster(), gitea, 'below', { check: CHECK }, [], forge);
-    repo.push('templates', {
-      'jobs.yml': JSON.stringify({ show: { script: 'echo "at $CI_SERVER_URL $CI_PROJECT_URL."' } }),
-    });
+    const show = { script: 'echo "at $CI_SERVER_URL $CI_PROJECT_URL."' };
+    await repo.verdictOf(repo.push('templates', { 'jobs.yml': JSON.stringify({ show }) }));
+    fetches = 0;
     const include = { project: repo.name, ref: 'templates', file: 'jobs.yml' };
     const commit = repo.push('work', { '.gitlab-ci.yml': JSON.stringify({ include }) });
     expect(await repo.verdictOf(commit)).toBe('success');

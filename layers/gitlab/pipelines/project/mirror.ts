@@ -14,6 +14,11 @@ import { GitSnapshot } from './snapshot.ts';
 /** The error for a fetch that may succeed later. */
 export class ForgeUnreachable extends Error {}
 
+/** Returns whether a message of git says that the server has failed, and may answer later. */
+export function namesServerError(message: string): boolean {
+  return /(?:returned error:|RPC failed; HTTP) (?:5\d\d|429)\b/.test(message);
+}
+
 const BRANCHES_AND_TAGS = ['+refs/heads/*:refs/remotes/origin/*', '+refs/tags/*:refs/tags/*'];
 /** The ref that keeps the latest commit that was fetched by its id, so that the next fetch builds on it. */
 const FETCHED_REF = 'refs/quorate/fetched';
@@ -153,6 +158,8 @@ async function fetchSubmodules(parent: Source, readable: readonly string[]): Pro
       await initialize(source.folder, source.url, commit);
       await fetchCommit(source.folder, commit, connected ? undefined : AbortSignal.timeout(LIMITS.pipelineFetchMs));
     } catch (error) {
+      if (connected !== undefined && namesServerError(errorMessage(error)))
+        throw new ForgeUnreachable(errorMessage(error));
       if (connected !== undefined) await expectReachable(parent.folder, connected);
       await rm(source.folder, { recursive: true, force: true });
       const advice = connected === undefined ? '; if it is private, connect its repository too' : '';

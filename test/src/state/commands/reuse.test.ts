@@ -96,6 +96,16 @@ describe('a job that asks for reuse', () => {
     expect(whyNotReusable(replica.job(2))).toBe(expected);
   });
 
+  it.each([
+    ['its stdout is incomplete, because this machine could not store it: ENOSPC', 'tainted'],
+    ['the image app has fields without effect: Volumes', null],
+    ['the image app has fields without effect: Volumes; its machine could not enforce its limits: memory', 'tainted'],
+  ])('and succeeds with the note "%s" counts as %s', (reason, expected) => {
+    const { replica, miss } = waiting();
+    replica.system(miss, assign(1, 1), ended(1, 1, ending({ reason })));
+    expect(whyNotReusable(replica.job(1))).toBe(expected);
+  });
+
   it('succeeds with the outputs of its source, and releases the jobs that wait for it', () => {
     const { replica, hit } = waiting();
     replica.local(submit(2, { spec: { dependsOn: [{ job: jobId(1) }] } }));
