@@ -3,6 +3,7 @@ import { SYSTEM } from '../../../src/access/auth.ts';
 import { formatCount } from '../../../src/api/wording/format.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { ClusterState, Command } from '../../../src/state/index.ts';
+import { OVERALL_CONTEXT } from '../rules/forges/commit-statuses.ts';
 import type { ListedRefs } from '../rules/forges/list-refs.ts';
 import {
   hasMoved,
@@ -16,7 +17,7 @@ import { isOfForge } from '../rules/forges/repository-event.ts';
 import { refuseMoreRefs } from '../state/repository-commands.ts';
 import { findUntestedRefs } from '../state/repository-events.ts';
 import { GitlabTables } from '../state/tables.ts';
-import type { ForgeClient } from './forge-client.ts';
+import { type ForgeClient, nullIfMissing } from './forge-client.ts';
 import type { ForgeContext } from './forge-context.ts';
 import { positionOfPullRequest } from './look-at-ref.ts';
 import { OutsideFailure } from './outside-requests.ts';
@@ -27,6 +28,8 @@ export const BRANCHES_AND_TAGS = ['refs/heads/', 'refs/tags/'];
 
 /** The events that one comparison makes, so that deliveries still have room. The next comparison finds the others. */
 const EVENTS_AT_ONCE = LIMITS.repositoryBacklog / 2;
+
+const READS_AT_ONCE = 8;
 
 const POLLED = { kind: 'receiveRepositoryEvent', cause: 'poll', commit: null } as const;
 
@@ -113,6 +116,25 @@ export async function withPullRequests(
   }
   for (const [ref, commit] of commits) refs.set(ref, { commit });
   return refs;
+}
+
+/**
+ * Returns the refs without the pull requests that are green from an earlier connection. That may be only the result of
+ * their branch, so the first comparison must take them for new.
+ * @throws OutsideFailure
+ */
+export async function withoutGreenRequests(forge: ForgeClient, refs: Refs, signal: AbortSignal): Promise<Refs> {
+  const kept = new Map(refs);
+  const requests = refs.entries().filter(([, { branches }]) => branches !== undefined);
+  // All readers take their next request from the one iterator.
+  const read = async (): Promise<void> => {
+    for (const [ref, { commit }] of requests) {
+      const shown = await forge.statusesOf(commit, signal).catch(nullIfMissing);
+      if (shown?.some(({ context, state }) => context === OVERALL_CONTEXT && state === 'success')) kept.delete(ref);
+    }
+  };
+  await Promise.all(Array.from({ length: READS_AT_ONCE }, read));
+  return kept;
 }
 
 /**

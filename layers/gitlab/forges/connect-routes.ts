@@ -21,7 +21,7 @@ import {
 } from '../rules/forges/repository.ts';
 import { allowsHost, hostNotAllowed } from '../rules/pipelines/pipeline-settings.ts';
 import { GitlabTables } from '../state/tables.ts';
-import { BRANCHES_AND_TAGS, recordRefs, withPullRequests } from './compare-refs.ts';
+import { BRANCHES_AND_TAGS, recordRefs, withoutGreenRequests, withPullRequests } from './compare-refs.ts';
 import { describeFailure } from './forge-access.ts';
 import { ForgeClient, type RepositoryFacts } from './forge-client.ts';
 import type { ForgeContext } from './forge-context.ts';
@@ -72,7 +72,8 @@ async function connect(
   // A renamed repository continues its connection, so that its pending statuses end.
   const known = named ?? neighbours.find((one) => one.ownId === String(ownId));
   const { commits } = await client.listRefs(BRANCHES_AND_TAGS, signal).catch(refuseToken);
-  const refs = await withPullRequests(client, commits, signal).catch(refuseToken);
+  const present = await withPullRequests(client, commits, signal).catch(refuseToken);
+  const refs = known?.knowsRefs ? null : await withoutGreenRequests(client, present, signal).catch(refuseToken);
   const isDefaultBranchProtected = await client.isProtected(defaultBranch, signal).catch(refuseToken);
 
   const id = known?.id ?? newId();
@@ -103,7 +104,7 @@ async function connect(
   );
   // Every push after the answer must count as new, even if its delivery is lost. If there are too many refs to record,
   // the leader's first comparison reports that.
-  if (known?.knowsRefs !== true) await problemOf(() => recordRefs(context, id, refs));
+  if (refs !== null) await problemOf(() => recordRefs(context, id, refs));
 
   const webhookUrl = clusterUrl + webhookPath(id);
   const problem = await problemOf(async () => {

@@ -235,7 +235,7 @@ function nullIfTooLarge(error: unknown): null {
   throw error;
 }
 
-function nullIfMissing(error: unknown): null {
+export function nullIfMissing(error: unknown): null {
   if (isMissing(error)) return null;
   throw error;
 }

@@ -284,6 +284,26 @@ describe(
       expect((await connect()).code).toBe(0);
     });
 
+    it('runs a pull request that was opened while the repository was disconnected', async () => {
+      const review = { script: 'false', only: ['merge_requests'] };
+      const repo = await connectNew(cluster(), gitea, 'paused', { check: CHECK, review });
+      const commit = repo.push('work', { other: '' });
+      expect(await repo.verdictOf(commit)).toBe('success');
+      await repo.quorate(['repo', 'disconnect', repo.name, '--force', '--json']);
+      await gitea.ask(`POST /repos/${repo.name}/pulls`, { head: 'work', base: 'main', title: 'Work' });
+      expect((await repo.connect(await gitea.createToken('resumed'))).code).toBe(0);
+      expect(await repo.verdictOf(commit, 'quorate / review (pull request)')).toBe('failure');
+    });
+
+    it('fails for a generated child that needs what was not fetched', async () => {
+      const child = { late: { script: 'true', rules: [{ changes: { paths: ['*'], compare_to: 'main' } }] } };
+      const repo = await connectNew(cluster(), gitea, 'unplanned', {
+        make: { stage: 'build', script: 'cp template.yml child.yml', artifacts: { paths: ['child.yml'] } },
+        child: { trigger: { include: [{ artifact: 'child.yml', job: 'make' }], strategy: 'depend' } },
+      });
+      expect(await repo.verdictOf(repo.push('work', { 'template.yml': JSON.stringify(child) }))).toBe('failure');
+    });
+
     it('fails for a release in a generated child', async () => {
       const child = JSON.stringify({ publish: { script: 'true', release: { tag_name: 'v1', description: 'First' } } });
       const generate = { stage: 'build', script: `echo '${child}' >child.yml`, artifacts: { paths: ['child.yml'] } };

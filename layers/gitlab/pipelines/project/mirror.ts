@@ -90,8 +90,11 @@ export async function updateMirror(
   }
   // After a force push, no ref leads to the commit before it.
   const before = predefined['CI_COMMIT_BEFORE_SHA'] ?? '';
-  // An error is ignored, because planning warns of a base that is missing.
-  if (!/^0*$/.test(before)) await fetchCommit(folder, before).catch(() => undefined);
+  // If the forge no longer has that commit, planning warns of the missing base.
+  if (!/^0*$/.test(before))
+    await fetchCommit(folder, before).catch((error: unknown) => {
+      if (!commitIsRefused(error)) throw new ForgeUnreachable(errorMessage(error));
+    });
   return await fetchSubmodules({ folder, url, commit }, readable);
 }
 

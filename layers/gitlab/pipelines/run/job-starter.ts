@@ -32,7 +32,7 @@ import {
 } from './job-spec.ts';
 import { allJobs, allPipelines, fullName, type PipelineJobState, type PipelineState } from './pipeline-state.ts';
 import { type RunRecord, storeRecord } from './record.ts';
-import type { LocalSources } from './recorded-sources.ts';
+import { type LocalSources, NotRecorded } from './recorded-sources.ts';
 import type { StoredRun } from './stored-run.ts';
 
 /** A pipeline whose jobs this process can start. */
@@ -362,7 +362,9 @@ function isInfeasible(error: unknown): error is ApiError {
  * Returns the reason why a job cannot start.
  * @throws the error if the job is not its cause, so that a retry or another token may succeed
  */
-function reasonOf(error: unknown, { secrets }: RunRecord): string {
+function reasonOf(error: unknown, { secrets, event }: RunRecord): string {
+  // The pipeline of a connected repository has no working copy from which a user could resume it.
+  if (error instanceof NotRecorded && event !== undefined) return error.message;
   // The pipeline's own secrets can be gone: below cluster level 3 they are deleted when it ends, and a cluster that was
   // restored from a backup cannot decrypt them.
   if (

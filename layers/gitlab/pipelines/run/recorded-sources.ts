@@ -19,7 +19,7 @@ export interface LocalSources {
 
 /**
  * The error for a child pipeline that needs something that only the user's machine has. It is not a `Rejection`,
- * because the trigger job must not fail.
+ * because the trigger job must not fail while a user can resume it.
  */
 export class NotRecorded extends Error {
   override readonly name = 'NotRecorded';
