@@ -18,7 +18,7 @@ export interface Omitted {
 
 /** Matches `.git`, and the names of the caches that tools keep in a project. */
 export const TOOL_CACHES =
-  /^(?:\.(?:git|quorate(?:-.*)?|(?:pytest|mypy|ruff)_cache|tox|nox|gradle|turbo)|__pycache__)$/;
+  /^(?:\.(?:git|quorate(?:-test)?|(?:pytest|mypy|ruff)_cache|tox|nox|gradle|turbo)|__pycache__)$/;
 const OTHER_STATE =
   /^(?:\.(?:hg|svn|jj|idea|vscode|DS_Store|quorate.*|nyc_output|coverage(?:\..*)?)|htmlcov|lcov-report|test-results|playwright-report|.*\.(?:swp|tsbuildinfo))$/;
 /** Matches the names of reports, and of the state that tools keep and can create again. */
