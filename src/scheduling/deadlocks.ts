@@ -133,6 +133,10 @@ export class Deadlocks {
       const by = blocked(job.missing);
       return by.length === 0 ? null : { needs: 'the jobs in its dependsOn to end', by };
     }
+    if (job.why === 'reuse') {
+      const by = blocked(job.equal === undefined ? [] : [job.equal]);
+      return by.length === 0 ? null : { needs: 'an equal job to end', by };
+    }
     const semaphore = this.#state.relations.semaphoreOf(job);
     if (semaphore === null) return null;
     const holders = blocked(semaphore.holders);
