@@ -23,19 +23,24 @@ export async function sourcesInListedCheckout(
   root: string,
   containsSecret: (text: string) => boolean,
 ): Promise<readonly ScannedEntry[]> {
+  // Git lists the folders of submodules and of nested repositories too.
+  const isRepository = (path: string): boolean => existsSync(join(root, path, '.git'));
   function* addedAt(path: string): Generator<ScannedEntry, void> {
     const [entry] = walkReadable(root, path);
     if (entry === undefined || isInstalled(root, path) || isLikelySecret(entry, containsSecret)) return;
     if (entry.kind !== 'directory') return yield entry;
     if (builderOf(join(root, path)) !== null) return;
+    if (isRepository(path)) yield entry;
     for (const { name } of entriesOrNone(join(root, path)))
       if (!TOOL_CACHES.test(name)) yield* addedAt(join(path, name));
   }
   const committed = await entriesInListedCheckout(checkout, root);
-  const files = [...committed, ...findIgnored(root, committed, TOOL_CACHES).flatMap((path) => [...addedAt(path)])];
-  // Git lists the folders of submodules and of nested repositories too.
-  const repositories = [...foldersAbove(files)].filter((path) => existsSync(join(root, path, '.git')));
-  return [...files, ...repositories.map((path) => describeAt(join(root, path), path))];
+  const submodules = [...foldersAbove(committed)]
+    .filter(isRepository)
+    .map((path) => describeAt(join(root, path), path));
+  const added = findIgnored(root, committed, TOOL_CACHES).flatMap((path) => [...addedAt(path)]);
+  // A clone that has replaced a committed file is both a committed path and a folder above others.
+  return [...new Map([...committed, ...submodules, ...added].map((entry) => [entry.path, entry])).values()];
 }
 
 function foldersAbove(entries: readonly ScannedEntry[]): ReadonlySet<string> {

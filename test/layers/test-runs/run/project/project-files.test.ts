@@ -437,13 +437,17 @@ it.each([[[]], [['sub']]])('a job that lists its inputs has added sources, with 
 
 it('a job that lists its inputs uploads its submodules and nested repositories', async () => {
   const { open, git } = await machineWith({
-    [`app${CHECKOUT_LIST_SUFFIX}`]: './lib/src/a\0',
+    [`app${CHECKOUT_LIST_SUFFIX}`]: './lib/src/a\0./replaced\0',
+    'app/replaced/c': '',
     'app/lib/src/a': '',
     'app/deps/clone/b': '',
   });
-  for (const folder of ['app/lib', 'app/deps/clone']) git('init', folder);
+  const folders = ['deps/clone', 'empty', 'lib', 'replaced'];
+  for (const folder of folders) git('init', `app/${folder}`);
   const { paths } = await open('app');
-  expect(paths).toEqual(expect.arrayContaining(['project/lib/.git/HEAD', 'project/deps/clone/.git/HEAD']));
+  expect(paths.filter((path) => path.endsWith('/.git/HEAD')).toSorted()).toEqual(
+    folders.map((folder) => `project/${folder}/.git/HEAD`),
+  );
 });
 
 it('a job that lists its inputs uploads a link that has replaced a committed folder', async () => {
