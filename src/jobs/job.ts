@@ -124,8 +124,10 @@ export interface AttemptEnd {
   readonly causedBy?: 'machine' | 'preparation' | 'stoppedRunner';
 }
 
-/** The words of the only note in an attempt's `reason` that says nothing about that one run. */
-export const IGNORED_IMAGE_FIELDS = 'has fields without effect';
+/** The words in the reason of an attempt that has run without some of its limits. */
+export const UNENFORCED_LIMITS = 'its machine could not enforce its limits';
+/** The words in the reason of an attempt whose log lacks some of its output. */
+export const INCOMPLETE_OUTPUT = 'is incomplete, because this machine could not store it';
 
 /** The tree of the files that an attempt produced. */
 export interface AttemptOutputTree {

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { unreachable } from '../../../src/base/errors.ts';
 import type { Timestamp } from '../../../src/base/time.ts';
-import type { AttemptEnd, Usage } from '../../../src/jobs/job.ts';
+import { type AttemptEnd, UNENFORCED_LIMITS, type Usage } from '../../../src/jobs/job.ts';
 import type { AttemptLayout } from '../../platform/attempts/attempt-layout.ts';
 import type { OutOfMemory, ProcessesReport, CombinedUsage } from '../launch/job-processes.ts';
 import { launchFailed, machineFailed, machineUnable } from '../launch/launch-failure.ts';
@@ -45,7 +45,7 @@ export function judgeExit(exit: ProcessExit, cause: EndCause | null, together: P
   const { unenforced = [] } = together;
   // The cluster appends the cause to the reason of a lost attempt, so no note may come between them.
   if (unenforced.length === 0 || end.outcome === 'lost') return end;
-  const note = `its machine could not enforce its limits: ${unenforced.join(', ')}`;
+  const note = `${UNENFORCED_LIMITS}: ${unenforced.join(', ')}`;
   return { ...end, reason: end.reason === null ? note : `${end.reason}; ${note}` };
 }
 

@@ -3,6 +3,7 @@ import { Socket } from 'node:net';
 import type { Logger } from 'pino';
 import { maskedLines } from '../../../src/access/secret.ts';
 import { errorCode } from '../../../src/base/errors.ts';
+import { INCOMPLETE_OUTPUT } from '../../../src/jobs/job.ts';
 import { type AttemptLayout, FILE_MODE } from '../../platform/attempts/attempt-layout.ts';
 import type { OutputStream } from '../../platform/attempts/output-times.ts';
 import { IDENTITY_TOKEN_START, MaskedTexts, SecretMask } from '../../platform/secret-mask.ts';
@@ -229,7 +230,7 @@ class CopiedStream {
       this.#to ??= openSync(this.#file, O_WRONLY | O_CREAT | O_APPEND, FILE_MODE);
       writeFileSync(this.#to, clear);
     } catch (err) {
-      this.#failure = `its ${this.#name} is incomplete, because this machine could not store it: ${systemCode(err)}`;
+      this.#failure = `its ${this.#name} ${INCOMPLETE_OUTPUT}: ${systemCode(err)}`;
       this.#logger.warn({ err }, 'the output of a job could not be stored; the rest of it is dropped');
     }
   }

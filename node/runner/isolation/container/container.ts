@@ -4,7 +4,7 @@ import { AssertionError, Rejection } from '../../../../src/base/errors.ts';
 import { shorten } from '../../../../src/base/text.ts';
 import { demandFromSpec } from '../../../../src/jobs/demand.ts';
 import { isPrivileged, ISOLATED_PATHS } from '../../../../src/jobs/isolation.ts';
-import { IGNORED_IMAGE_FIELDS, type AttemptEnd } from '../../../../src/jobs/job.ts';
+import type { AttemptEnd } from '../../../../src/jobs/job.ts';
 import {
   type AttemptLayout,
   attemptName,
@@ -153,7 +153,7 @@ function ignoredFields(
 ): readonly string[] {
   const names = [typeof image === 'object' ? image.name : image, ...services.map((service) => service.image)];
   const notes = [images.job, ...images.services].flatMap(({ ignored = [] }, at) =>
-    ignored.length === 0 ? [] : `the image ${names[at]} ${IGNORED_IMAGE_FIELDS}: ${ignored.join(', ')}`,
+    ignored.length === 0 ? [] : `the image ${names[at]} has fields without effect: ${ignored.join(', ')}`,
   );
   return [...new Set(notes)];
 }
