@@ -209,7 +209,7 @@ describe(
         'user.email=a@example.org',
         'commit-tree',
         '-m',
-        'anew',
+        'Start again',
         'HEAD^{tree}',
       );
       const moved = { main: older, rewritten: unrelated, deleted };

@@ -76,7 +76,7 @@ export function isOfForge({ cause }: Pick<RepositoryEvent, 'cause'>): boolean {
   return cause === 'delivery' || cause === 'poll';
 }
 
-/** Returns whether the forge has just said that somebody has pushed the ref. A deletion of a branch names no commit. */
+/** Returns whether the event is a delivered push that nobody has restarted. A branch's deletion names no commit. */
 export function isDeliveredPush({ cause, ref, commit, restartedBy }: EventWithRef): boolean {
   return cause === 'delivery' && restartedBy === undefined && (commit !== null || parseRef(ref).kind === 'tag');
 }
