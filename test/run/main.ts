@@ -13,6 +13,9 @@ const simulate = (flags: string) => `node --min-semi-space-size=64 test/sim/main
 /** For steps that only compute, so that the tests come first. With 19, they would starve beside other busy programs. */
 const atLowPriority = (command: string) => `nice -n 4 ${command}`;
 
+/** In CI, a test may take five minutes, and its hooks as long again. */
+const withHangLimit = (step: Step): Step => ({ ...step, silenceMs: 12 * 60_000 });
+
 /** In all tiers, simulators follow the clusters in their lane. Beside them, they would make nodes miss heartbeats. */
 const CORE: readonly Step[] = [
   { name: 'e2e', lane: 'tests', command: vitest('core:clusters') },
@@ -25,7 +28,7 @@ const CORE: readonly Step[] = [
   { name: 'types', lane: 'sources', command: atLowPriority(`sh -c 'tsc --checkers 1 && tsc -p console --checkers 1'`) },
   { name: 'unused', lane: 'sources', command: atLowPriority('knip') },
   { name: 'lint', lane: 'sources', command: `GOMAXPROCS=1 ${atLowPriority('oxlint --type-aware --deny-warnings')}` },
-];
+].map(withHangLimit);
 
 const SYSTEM: readonly Step[] = [
   { name: 'clusters', lane: 'tests', command: vitest('system:clusters', 'system:workers') },
@@ -33,7 +36,7 @@ const SYSTEM: readonly Step[] = [
   { name: 'seeds', lane: 'tests', command: simulate('--fixed 21-60 --minutes 0') },
   // The clusters leave about a third of the processors idle.
   { name: 'slow', lane: 'slow', command: `${vitest('system:spawning')} --maxWorkers 50%` },
-];
+].map(withHangLimit);
 
 /** @param paths the folders or files to run. Empty: all. The further seeds belong to `test/sim` */
 function extraSteps(paths: readonly string[]): readonly Step[] {

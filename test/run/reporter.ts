@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { relative } from 'node:path';
 import { inspect } from 'node:util';
-import type { Reporter, SerializedError, TestModule, TestSpecification } from 'vitest/node';
+import type { Reporter, SerializedError, TestCase, TestModule, TestSpecification } from 'vitest/node';
 import type { Need } from '../support/needs/requirements.ts';
 
 /** A message may contain the logs of nodes, which have the cause at their end. */
@@ -22,6 +22,8 @@ export interface Skip {
 
 export type TestEvent =
   | { readonly kind: 'start'; readonly files: number }
+  | { readonly kind: 'queued'; readonly file: string }
+  | { readonly kind: 'test'; readonly file: string; readonly title: string }
   | { readonly kind: 'failure'; readonly failure: Failure }
   | {
       readonly kind: 'file';
@@ -48,6 +50,11 @@ export default class EventReporter implements Reporter {
 
   onTestModuleQueued(module: TestModule): void {
     this.#began.set(module.id, performance.now());
+    send({ kind: 'queued', file: nameOf(module) });
+  }
+
+  onTestCaseResult({ module, fullName }: TestCase): void {
+    send({ kind: 'test', file: nameOf(module), title: fullName });
   }
 
   onTestModuleEnd(module: TestModule): void {
@@ -59,7 +66,7 @@ export default class EventReporter implements Reporter {
     const ms = performance.now() - (this.#began.get(module.id) ?? 0);
     send({
       kind: 'file',
-      file: file + runnersNote(module),
+      file: nameOf(module),
       ms,
       passed: [...module.children.allTests('passed')].length,
       skips,
@@ -77,6 +84,10 @@ export default class EventReporter implements Reporter {
 
 function send(event: TestEvent): void {
   writeFileSync(3, `${JSON.stringify(event)}\n`);
+}
+
+function nameOf(module: TestModule): string {
+  return module.relativeModuleId + runnersNote(module);
 }
 
 /** The tests of jobs run both with members and with workers, and the differential tests also in sandboxes. */

@@ -1,8 +1,9 @@
 import { execFileSync } from 'node:child_process';
-import { globSync, readFileSync } from 'node:fs';
+import { existsSync, globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
-import { vitest } from '../run/run-step.ts';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { StepRun, vitest } from '../run/run-step.ts';
 import { type RunOptions, runSteps } from '../run/run-steps.ts';
 import { findTiers } from '../run/tiers.ts';
 import { projectFolder } from '../support/workloads/project-folder.ts';
@@ -70,6 +71,23 @@ describe('scripts/test', () => {
     };
     expect(await run(TESTS, dying)).toMatchObject({ hasPassed: false });
     expect(await run(TESTS)).toMatchObject({ hasPassed: false });
+  });
+
+  it('kills a step that hangs, and names its file and its processes', async () => {
+    const { path } = await projectFolder({
+      'a.test.js': `it('blocks', () => require('node:child_process').execSync('touch began; sleep 600'))`,
+    });
+    // `expect.poll` would advance the fake clock.
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const step = { name: 'tests', lane: 'tests', command: `cd ${path} && ${TESTS.tests}`, silenceMs: 1000 };
+    const stepRun = new StepRun(step, path, () => {});
+    const ended = stepRun.run();
+    while (stepRun.openFiles.size === 0 || !existsSync(join(path, 'began'))) await sleep(20);
+    vi.runAllTimers();
+    await ended;
+    expect(stepRun.failures).toMatchObject([{ title: 'it hangs, and is killed' }]);
+    expect(stepRun.failures[0]?.details.join('\n')).toMatch(/^a\.test\.js has reported no test\n.*sleep 600/s);
   });
 
   it('shows the output of a command only if it fails', async () => {
