@@ -128,6 +128,8 @@ export interface AttemptEnd {
 export const UNENFORCED_LIMITS = 'its machine could not enforce its limits';
 /** The words in the reason of an attempt whose log lacks some of its output. */
 export const INCOMPLETE_OUTPUT = 'is incomplete, because this machine could not store it';
+/** The words in the reason of an attempt that asked for reuse, and has run without one of its services. */
+export const MISSING_SERVICE = 'one of its services failed or was not ready';
 
 /** The tree of the files that an attempt produced. */
 export interface AttemptOutputTree {

@@ -3,7 +3,15 @@ import type { CacheSection } from '../access/cache-section.ts';
 import type { JobId } from '../base/ids.ts';
 import { LIMITS } from '../base/limits.ts';
 import { parseDuration } from '../base/units.ts';
-import { type EndedAttempt, type FinalJob, INCOMPLETE_OUTPUT, isFinal, type Job, UNENFORCED_LIMITS } from './job.ts';
+import {
+  type EndedAttempt,
+  type FinalJob,
+  INCOMPLETE_OUTPUT,
+  isFinal,
+  type Job,
+  MISSING_SERVICE,
+  UNENFORCED_LIMITS,
+} from './job.ts';
 import { wasCancelledBy } from './lifecycle.ts';
 import { ranOutOfMemory } from './more-memory.ts';
 import { type ResultKey, SYSTEM_LABEL } from './reuse.ts';
@@ -76,9 +84,9 @@ function hasFailed(attempt: EndedAttempt): boolean {
   return attempt.outcome === 'failed' || attempt.outcome === 'timedOut' || ranOutOfMemory(attempt);
 }
 
-/** Whether the machine could not enforce the limits of an attempt, or store all its output. */
+/** Whether the machine could not enforce the limits of an attempt, store all its output, or provide its services. */
 function hasFlaw({ reason }: EndedAttempt): boolean {
-  return [UNENFORCED_LIMITS, INCOMPLETE_OUTPUT].some((words) => reason?.includes(words));
+  return [UNENFORCED_LIMITS, INCOMPLETE_OUTPUT, MISSING_SERVICE].some((words) => reason?.includes(words));
 }
 
 function endedWithoutVerdict({ state }: Job): boolean {

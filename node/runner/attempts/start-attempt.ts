@@ -2,7 +2,7 @@ import { Rejection } from '../../../src/base/errors.ts';
 import { USUAL_LIMITS } from '../../../src/jobs/attempt-limits.ts';
 import { isDebugCopy } from '../../../src/jobs/debug-copy.ts';
 import { demandFromSpec } from '../../../src/jobs/demand.ts';
-import type { AttemptEnd } from '../../../src/jobs/job.ts';
+import { type AttemptEnd, MISSING_SERVICE } from '../../../src/jobs/job.ts';
 import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
 import { signalOfExitCode } from '../../../src/jobs/signal-codes.ts';
 import type { AttemptLayout } from '../../platform/attempts/attempt-layout.ts';
@@ -210,6 +210,8 @@ function release(dependencies: StartDependencies, acquired: Acquired, ended: Pro
   const remarks =
     ended.kind === 'exited' && ended.cause === null && tryCleanUp(dependencies, assignment, isolation.remarks);
   if (remarks) output.join().write('stderr', Buffer.from(remarks));
+  const lackedService =
+    assignment.spec.reuse !== undefined && tryCleanUp(dependencies, assignment, isolation.lackedService);
   const diagnostics = hasFailed(ended) && tryCleanUp(dependencies, assignment, isolation.diagnostics);
   if (diagnostics) output.join().write('stderr', Buffer.from(diagnostics));
   const lostOutput = output.end();
@@ -223,7 +225,7 @@ function release(dependencies: StartDependencies, acquired: Acquired, ended: Pro
     together,
     lostOutput,
     hasWritten: output.hasWritten,
-    notes: isolation.notes ?? [],
+    notes: [...(isolation.notes ?? []), ...(lackedService ? [MISSING_SERVICE] : [])],
   };
 }
 

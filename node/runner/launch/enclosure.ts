@@ -83,6 +83,8 @@ export type LaunchPreparation =
       readonly failure?: () => string | AttemptEnd | null;
       /** Returns what is added to the standard error of a job that has ended by itself. */
       readonly remarks?: () => string;
+      /** Returns whether a job that has ended by itself has run without one of its services, at least for a while. */
+      readonly lackedService?: () => boolean;
       /**
        * Returns what is added to the standard error of a job that has failed or timed out.
        * @throws a system error

@@ -163,9 +163,8 @@ export function failuresOf(services: readonly ServiceContainer[], folder: string
   const lines = services.map((service) => {
     const { container, kind } = service;
     const { name, hostname } = container;
-    const code = readTextOrEmpty(`${folder}/${name}.exit`).trim();
-    const hasFailed = code !== '' && (code !== '0' || hasRival(service, services));
-    if (!hasFailed || kind === 'deniedDaemon' || existsSync(`${folder}/${name}.reported`)) return '';
+    const code = codeOfFailure(service, services, folder);
+    if (code === null || kind === 'deniedDaemon' || existsSync(`${folder}/${name}.reported`)) return '';
     const advice = neighboursOf(service, services).length > 0 && kind === 'ordinary' ? PORT_ADVICE : '';
     return `quorate: the service ${hostname} ended with exit code ${code} before the job did\n${advice}`;
   });
@@ -173,6 +172,26 @@ export function failuresOf(services: readonly ServiceContainer[], folder: string
     .filter((service) => service.address !== null && namesLeadingTo(service, services).length === 0)
     .map(({ container }) => `quorate: ${container.hostname} led to an earlier service; give the later one an alias\n`);
   return [...lines, ...nameless].join('');
+}
+
+/** Returns whether a service has failed, or whether its job began without the port that it has waited for. */
+export function wasUnavailable(
+  service: ServiceContainer,
+  services: readonly ServiceContainer[],
+  folder: string,
+): boolean {
+  const hasMark = (mark: string): boolean => existsSync(`${folder}/${service.container.name}.${mark}`);
+  return codeOfFailure(service, services, folder) !== null || hasMark('reported') || hasMark('late');
+}
+
+/** Returns the exit code of a service that has failed, or null if it has not. */
+function codeOfFailure(
+  service: ServiceContainer,
+  services: readonly ServiceContainer[],
+  folder: string,
+): string | null {
+  const code = readTextOrEmpty(`${folder}/${service.container.name}.exit`).trim();
+  return code !== '' && (code !== '0' || hasRival(service, services)) ? code : null;
 }
 
 function readLastLines(path: string, count: number): string {

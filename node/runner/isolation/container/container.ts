@@ -30,6 +30,7 @@ import { commandVariables, type ContainerProcess, processConfig, type SharedPath
 import type { ContainerRuntime } from './container-programs.ts';
 import {
   failuresOf,
+  wasUnavailable,
   hostsFileOf,
   lastOutputOf,
   type ServiceContainer,
@@ -211,6 +212,7 @@ function prepare(dependencies: ContainerDependencies, all: Wanted): ReadyPrepara
     failure: () => readContainerFailure(folder, network),
     namespaceOwners: () => firstProcesses(layout, names),
     remarks: () => failuresOf(services, folder),
+    lackedService: () => services.some((service) => wasUnavailable(service, services, folder)),
     diagnostics: () => lastOutputOf(services, folder),
     release() {
       stage.close();

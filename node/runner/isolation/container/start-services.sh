@@ -111,6 +111,7 @@ await_service() {
       case $1 in *:warn:*) return ;; esac
       fail "$problem"
     elif [ "$tries" -ge "$tries_max" ]; then
+      : >"$folder/$name.late"
       echo "quorate: the service $host does not listen on its port yet" >&2
       [ "$process" = self ] || echo "quorate: $host is at localhost only if it has QUORATE_OWN_ADDRESS=false" >&2
       return

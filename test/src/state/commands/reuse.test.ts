@@ -99,6 +99,7 @@ describe('a job that asks for reuse', () => {
   it.each([
     ['its stdout is incomplete, because this machine could not store it: ENOSPC', 'tainted'],
     ['the image app has fields without effect: Volumes', null],
+    ['one of its services failed or was not ready', 'tainted'],
     ['the image app has fields without effect: Volumes; its machine could not enforce its limits: memory', 'tainted'],
   ])('and succeeds with the note "%s" counts as %s', (reason, expected) => {
     const { replica, miss } = waiting();

@@ -334,6 +334,17 @@ chown 1234, 1235, "/srv/x", "$ENV{QUORATE_OUTPUTS}/z" or die`;
   });
 
   test.each([
+    [{ reuse: {} }, [5432], 'one of its services failed or was not ready'],
+    [{ reuse: {} }, [], null],
+    [{}, [5432], null],
+  ])('with %j and a service for the ports %j that ends has the note %j', async (spec, ports, reason) => {
+    const services = [{ image: 'db', command: ['id'], optional: true as const }];
+    const images = { job: imageOf(system), services: [imageOf(system, { ports })] };
+    const { end } = await run({ command: ['id'], services, ...spec }, { isolation: 'image', images });
+    expect(end).toMatchObject({ outcome: 'succeeded', reason });
+  });
+
+  test.each([
     { source: 'spec', ofImage: 'HEALTHCHECK_TCP_PORT=1', env: { HEALTHCHECK_TCP_PORT: '8080' } },
     { source: 'image', ofImage: 'healthcheck_tcp_port=8080', env: {} },
   ])('waits only for the port that the $source of a service names', async ({ ofImage, env }) => {
