@@ -18,6 +18,7 @@ export async function filesFromFlags(
   const caches = cache?.map(cacheOf);
   if (gitIgnore === true && input === undefined) throw new UsageError('--git-ignore requires --input DIR');
   if (only !== undefined && input === undefined) throw new UsageError('--only requires --input DIR, such as --input .');
+  if (only?.includes('')) throw new UsageError('a pattern of --only is empty');
   if (writable === true && input === undefined && outputsOf.length === 0) {
     throw new UsageError('--writable requires --input DIR or --outputs-of ID');
   }

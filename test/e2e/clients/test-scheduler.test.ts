@@ -1,5 +1,5 @@
 import { execFileSync, spawn } from 'node:child_process';
-import { chmodSync, existsSync, readFileSync } from 'node:fs';
+import { chmodSync, existsSync, readFileSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { untilRunning } from '../../../src/client/until-running.ts';
@@ -60,6 +60,19 @@ describe('quorate test on three nodes', () => {
       code: 1,
       stderr: expect.stringContaining('broken'),
     });
+  });
+
+  it('gives the files the order of times that a preparation has left', async () => {
+    const isNewer = (a: string, b: string) => `[ -n "$(find ${a} -newer ${b})" ]`;
+    const { run, project, verdicts } = await shellSuite(
+      { changed: isNewer('source', 'built'), added: isNewer('second', 'first'), kept: isNewer('built', 'kept') },
+      env,
+    );
+    project.write({ source: '', kept: '', built: '' });
+    utimesSync(join(project.path, 'source'), 1, 1);
+    utimesSync(join(project.path, 'kept'), 1, 1);
+    await run('--prepare', 'echo >source; touch -t 203001010000 first; touch -t 203001010001 second; exit 0');
+    expect(verdicts()).toEqual({ changed: 'passed', added: 'passed', kept: 'passed' });
   });
 
   it('runs Go with a cache, and sees a change that keeps the size of a file', needs('go'), async () => {

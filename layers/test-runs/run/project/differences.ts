@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { delimiter, dirname, join, relative } from 'node:path';
+import { isListedCheckout } from '../../../../node/client/folder-repository.ts';
 import { nameSome } from '../results/describe-case.ts';
 import { editableReferences, folderMentionedIn } from './corrections.ts';
 import { frameworkMayUse, frameworkUses } from './languages.ts';
@@ -26,6 +27,10 @@ export function noticesBeforeRun(request: ProjectFilesRequest, files: ProjectFil
   const original = root !== '/' && folderMentionedIn(scripts)({ source: root }) ? [root] : [];
   const everywhere = [
     ...above,
+    ...about(
+      isOutsideOfListedCheckout(request) ? [root] : [],
+      (path) => `workers get only ${path}, which is not in the job's checkout; add --root to copy a folder above it`,
+    ),
     ...about(original, (path) => `a command names ${path}, of which workers have only copies; use relative paths`),
     ...(request.framework.name === 'command' ? [] : commandNotices(command)),
   ];
@@ -144,6 +149,12 @@ function settingsAbove({ root, framework, workers }: ProjectFilesRequest): reado
     .slice(1)
     .flatMap((folder) => names.map((name) => join(folder, name)))
     .filter(existsSync);
+}
+
+/** A job that lists its inputs may lack `.git`, so a copy of its checkout has nothing that marks its root. */
+function isOutsideOfListedCheckout({ root, env: { CI_PROJECT_DIR: checkout } }: ProjectFilesRequest): boolean {
+  if (checkout === undefined || !isListedCheckout(checkout)) return false;
+  return !foldersFrom(root).some(isListedCheckout) && !existsSync(join(root, '.git'));
 }
 
 /** Returns the paths that workers must rebuild, relative to the folder of the command, as `--include` needs them. */

@@ -1,8 +1,9 @@
-import { createHash } from 'node:crypto';
+import { createHash, randomInt } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { shellCode } from '../../../../src/base/shell-code.ts';
 import { quote } from '../../../../src/base/text.ts';
 import type { WorkerSettings } from '../settings/settings.ts';
+import { foldersNamed, SHARED_NAMES } from '../workers/listing.ts';
 import { longestFirst } from './copied-folders.ts';
 import { OUTSIDE, PROJECT, type ProjectFiles } from './project-files.ts';
 
@@ -15,9 +16,11 @@ export const TIMES_SCRIPT_FILE = `${OUTSIDE}/times`;
 export const INPUT_TIME = Date.UTC(2000, 0, 1);
 const PREPARED_AGE_MS = 100 * 365 * 24 * 60 * 60 * 1000;
 const PATHS_PER_COMMAND = 500;
+const DAY_SECONDS = 24 * 60 * 60;
 
 const RELOCATE = shellCode(readFileSync(new URL('./relocate.sh', import.meta.url), 'utf8'));
 const SET_TIMES = shellCode(readFileSync(new URL('./set-times.sh', import.meta.url), 'utf8'));
+const RECORD_TIMES = shellCode(readFileSync(new URL('./record-times.sh', import.meta.url), 'utf8'));
 
 /** Returns a shell script that prepares a new copy of the project: it corrects its paths, and sets its times. */
 export function relocationScript(files: Pick<ProjectFiles, 'corrections'>): string {
@@ -50,8 +53,8 @@ export function correctionScript({ corrections }: Pick<ProjectFiles, 'correction
 
 /**
  * Returns a script that gives the sources modification times in the same order as on the user's machine. With equal
- * times, make would not rebuild a program that was built before the last edit. `--prepare` may change any source, so
- * with it the ignored files get the oldest times.
+ * times, make would not rebuild a program that was built before the last edit. With `--prepare`, the ignored files get
+ * the oldest times, so that it builds them again.
  */
 export function timesScript(
   { sources, ignored }: Pick<ProjectFiles, 'sources' | 'ignored'>,
@@ -82,6 +85,20 @@ export function timesScript(
     words.push(quote(`${PROJECT}/${path}`));
   }
   return `_all() { :${words.join(' ')}\n}\n${SET_TIMES}\n`;
+}
+
+/**
+ * Returns a shell script that replaces the result of `timesScript` with one for the files as they are now, so that
+ * workers see the order in which a preparation has written them. It runs in the work folder.
+ */
+export function recordingTimes(): string {
+  // As in `timesScript`, each state of the files needs times of its own.
+  const month = new Date(Date.UTC(1991, randomInt(8 * 12)));
+  const offset = randomInt(14 * DAY_SECONDS, 28 * DAY_SECONDS);
+  const from = [month.toISOString().replace('-', '').slice(0, 6), month.getTime() / 1000, offset].join(' ');
+  const untimed = foldersNamed([...SHARED_NAMES, '.git', '__pycache__']);
+  const record = `_record_times ${PROJECT} ${from} ${untimed} -prune -o && printf '%s\\n' ${quote(SET_TIMES)}`;
+  return `${RECORD_TIMES}\nrm -f ${TIMES_SCRIPT_FILE} && { ${record}; } >${TIMES_SCRIPT_FILE}`;
 }
 
 function literal(text: string): string {

@@ -13,8 +13,8 @@ import { nullOn, retryRequest } from '../../../../node/client/retry-request.ts';
 import { readBlob } from '../../../../node/client/stored-content.ts';
 import { sendMissing } from '../../../../node/client/upload-folder.ts';
 import type { TestStep } from '../frameworks/common/framework.ts';
-import { dividePreparation } from '../project/preparation.ts';
-import { relocationScript } from '../project/relocate.ts';
+import { dividePreparation, inputsOfPreparation } from '../project/preparation.ts';
+import { recordingTimes, relocationScript } from '../project/relocate.ts';
 import type { PrepareScript } from '../settings/settings.ts';
 import { PREPARED_OUTPUTS, scriptInJob } from './job-layout.ts';
 import { keyOfPreparation, type SiteRequest } from './site-request.ts';
@@ -75,8 +75,11 @@ async function runPreparation(request: InputsRequest, preparation: PrepareScript
   }, signal);
 }
 
-function preparingStep(script: string, { afterPreparing }: SiteRequest['files']): TestStep {
-  return { script: afterPreparing === '' ? script : `(eval ${quote(script)}) || exit\n${afterPreparing}` };
+function preparingStep(script: string, files: SiteRequest['files']): TestStep {
+  const mayChangeSources = inputsOfPreparation(script, files) === null;
+  const following = [files.afterPreparing, mayChangeSources ? `cd "$_work" || exit\n${recordingTimes()}` : ''];
+  const steps = following.filter((step) => step !== '').map((step) => `{ ${step}\n} || exit`);
+  return { script: steps.length === 0 ? script : [`(eval ${quote(script)}) || exit`, ...steps].join('\n') };
 }
 
 async function runJob(

@@ -294,6 +294,16 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
       exitCode: 1,
     },
   ],
+  'project/record-times.sh': [
+    {
+      name: 'keeps the order of times',
+      files: { 'project/old': '', "project/it's $new": '', 'project/equal': '', 'project/skipped/a': '' },
+      before: `touch -t 199001010000 project/old; touch -t 203701010000 project/it*; touch -r project/it* project/equal`,
+      script: `eval "$(_record_times project 197002 2678400 90062 -name skipped -prune -o)"
+        _touch() { echo "$*"; }; _all`,
+      prints: ["2768461 197002020101.01 project/it's $new project/equal", '2768460 197002020101.00 project/old'],
+    },
+  ],
   'project/set-times.sh': Object.entries({ with: '', without: 'command() { false; }' }).map(([how, hidePerl]) => ({
     name: `sets times ${how} Perl`,
     files: { 'a b': '' },

@@ -450,6 +450,16 @@ it('a job that lists its inputs uploads its submodules and nested repositories',
   );
 });
 
+it.each([
+  ['app/web', false],
+  ['copy/web', true],
+])('a job that lists its inputs is told in %s that workers get only that: %s', async (folder, isTold) => {
+  const files = { [`app${CHECKOUT_LIST_SUFFIX}`]: './web/a\0', 'app/web/a': '', 'copy/web/a': '' };
+  const { open, top } = await machineWith(files);
+  const { notices } = await open(folder, { env: { CI_PROJECT_DIR: `${top}/app` } });
+  expect(notices.join().includes(`workers get only ${top}/${folder},`)).toBe(isTold);
+});
+
 it('a job that lists its inputs uploads a link that has replaced a committed folder', async () => {
   const files = { [`app${CHECKOUT_LIST_SUFFIX}`]: './dist/a\0', 'app/out/a': '' };
   const { inWorker } = await (await machineWith(files, { 'app/dist': 'out' })).open('app');
