@@ -172,6 +172,20 @@ test.for([
   await expectAsAlone({ 'noxfile.py': noxfile }, `nox ${flags}`);
 });
 
+test('nox stops after a failure if an imported module says so', needs('nox'), async () => {
+  const files = {
+    'noxfile.py': 'import sys; sys.path.insert(0, ".")\nfrom ci import sessions',
+    'ci/options.py': 'import nox\nnox.options.stop_on_first_error = True',
+    'ci/sessions.py': `import nox, os
+from . import options
+@nox.session(python=False)
+def check(session): session.error("broken")
+@nox.session(python=False)
+def release(_): ${noteInPython(`'released'`)}`,
+  };
+  await expectAsAlone(files, 'nox');
+});
+
 test('mocha passes if its last hook ends the process', needs('mocha'), async () => {
   await expectAsAlone(
     { 'package.json': '{}', 'test/a.js': `it('a', () => {});\nafter(() => process.exit(0));` },

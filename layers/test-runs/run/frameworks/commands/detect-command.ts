@@ -49,7 +49,7 @@ export async function detectCommand(request: FrameworkRequest, detect: Detect): 
  * A program of GoogleTest has no hook that could intercept it. So it replaces a script that does nothing but start it.
  */
 async function detectGoogleTestInScript(request: FrameworkRequest): Promise<Framework | null> {
-  const command = request.name === null ? shapeOf(request.command, request.folder).equivalent : null;
+  const command = request.name === null ? shapeOf(request.command, request).equivalent : null;
   return command?.[0]?.startsWith('./') ? await orWhole(detectGoogleTest)({ ...request, command }) : null;
 }
 

@@ -20,15 +20,19 @@ const QUESTION =
 /**
  * Returns the shell code that make runs for these arguments. Returns null unless they name one target, which has one
  * rule and no prerequisites, and reading the Makefile does nothing else.
+ * @param variables the names of the variables that make may get, which replace the defaults of `?=`
  */
-export function recipeOf(args: readonly string[], folder: string): string | null {
+export function recipeOf(args: readonly string[], folder: string, variables: readonly string[]): string | null {
   const [target, ...others] = args.filter((word) => !/^(?:-s|-j\d*|\w+=.*)$/.test(word));
   const found = MAKEFILES.map((name) => readTextOrEmpty(resolve(folder, name))).find((text) => text !== '') ?? '';
   const text = found.replace(/\\\r?\n/g, ' ');
   const outsideRecipes = text.replace(RULE, (rule) => rule.replace(/^\t.*/gm, '')).replace(/^\s*#.*/gm, '');
   if (target === undefined || others.length > 0 || ACTS_WHEN_READ.test(outsideRecipes.replace(QUESTION, '')))
     return null;
-  const definitions = [text, ...args].join('\n');
+  const replaced = Array.from(text.matchAll(/(\w+) *\?=/g), ([, name = '']) => name).filter((name) =>
+    variables.includes(name),
+  );
+  const definitions = [text, ...args, ...replaced].join('\n');
   // make brings a Makefile up to date before any other target.
   const mayBeMade = (name: string): boolean => name === target || MAKEFILES.includes(name) || /^\$[^./]*$/.test(name);
   const [rule, ...further] = text

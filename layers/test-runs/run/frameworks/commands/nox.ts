@@ -1,3 +1,5 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { z } from 'zod';
 import { parseJsonOrNull } from '../../../../../src/base/parse-json.ts';
 import type { Framework, FrameworkRequest } from '../common/framework.ts';
@@ -16,6 +18,7 @@ const FLAGS = {
   ),
   dropped: flagsOf('--(no|force)color'),
 };
+const IMPORT = /(?:^|;)[ \t]*(?:from +([\w.]+) +)?import +(\([^)]*\)|[^\n;#]*)/gm;
 const Sessions = z.array(z.object({ session: z.string() }));
 
 /**
@@ -26,7 +29,7 @@ export function detectNox(request: FrameworkRequest): Framework | null {
   const found = findFramework(request, /^nox$/);
   if (found === null) return null;
   const args = sortArguments(found.args, FLAGS);
-  const noxfile = textOfFiles(request.folder, ['noxfile.py']);
+  const noxfile = textWithImports(request.folder);
   if (/\.notify\(|\brequires\s*=/.test(noxfile)) throw new NotDivided('its sessions start each other');
   if (/\bstop_on_first_error\s*=(?!\s*False\s*(?:#|$))/m.test(noxfile))
     throw new NotDivided('it stops after a failed session');
@@ -50,6 +53,22 @@ export function detectNox(request: FrameworkRequest): Framework | null {
     skipReason: (line, name, exitCode) =>
       exitCode === 0 && line.startsWith(`nox > Session ${name} skipped`) ? line.replace('nox > ', '') : undefined,
   });
+}
+
+/** Returns the text of the noxfile, and of the project's modules that it imports directly or indirectly. */
+function textWithImports(folder: string): string {
+  const files = new Set(['noxfile.py']);
+  // The loop also visits the files that it adds.
+  for (const file of files) {
+    for (const [, from = '', names = ''] of textOfFiles(folder, [file]).matchAll(IMPORT)) {
+      const [, dots = '', module = ''] = /^(\.*)(.*)$/.exec(from) ?? [];
+      const base = dots === '' ? '' : join(file, ...Array.from(dots, () => '..'));
+      const imported = [module, ...(names.match(/[\w.]+/g) ?? []).map((name) => `${module}.${name}`)];
+      for (const path of imported.map((name) => join(base, ...name.split('.'))))
+        for (const one of [`${path}.py`, join(path, '__init__.py')]) if (existsSync(join(folder, one))) files.add(one);
+    }
+  }
+  return textOfFiles(folder, [...files]);
 }
 
 /**

@@ -5,6 +5,7 @@ import { basename, resolve } from 'node:path';
 import { z } from 'zod';
 import { parseJsonOrNull } from '../../../../../src/base/parse-json.ts';
 import { readTextOrEmpty } from '../../../../../node/platform/fs/files.ts';
+import type { FrameworkRequest } from '../common/framework.ts';
 import { commandText, mayBeValue } from '../common/invocation.ts';
 import { recipeOf } from './makefile.ts';
 import { startsOwnProgram } from './own-program.ts';
@@ -41,6 +42,9 @@ interface Step {
   readonly usesShell: boolean;
 }
 
+/** Where a command starts, and with which variables. */
+type Place = Pick<FrameworkRequest, 'folder' | 'env'>;
+
 /** What the text of a script shows about it. */
 export interface ScriptShape {
   /** Whether the script may do anything besides starting one framework. */
@@ -51,8 +55,8 @@ export interface ScriptShape {
   readonly equivalent: readonly string[] | null;
 }
 
-export function shapeOf(command: readonly string[], folder: string): ScriptShape {
-  const steps = stepsOf({ words: command, usesShell: false }, folder, 0) ?? [];
+export function shapeOf(command: readonly string[], place: Place): ScriptShape {
+  const steps = stepsOf({ words: command, usesShell: false }, place, 0) ?? [];
   const last = steps.at(-1);
   const texts = steps.map(({ words }) => textOf(words));
   const isUnique = texts.indexOf(texts.at(-1) ?? '') === texts.length - 1;
@@ -70,10 +74,11 @@ export function scriptsOfPackage(folder: string): Readonly<Record<string, unknow
 }
 
 /** Follows a command through the scripts that it starts. Returns null if one of them is not understood. */
-function stepsOf({ words, usesShell }: Step, folder: string, depth: number): readonly Step[] | null {
+function stepsOf({ words, usesShell }: Step, outer: Place, depth: number): readonly Step[] | null {
+  const place = withAssignments(outer, words.join(' '));
   const own = withoutLaunchers(words);
-  const code = codeOf(own, folder);
-  if (code === null) return startsOwnProgram({ command: own, folder }) ? null : [{ words, usesShell }];
+  const code = codeOf(own, place);
+  if (code === null) return startsOwnProgram({ command: own, folder: place.folder }) ? null : [{ words, usesShell }];
   // The launcher would start the script of another folder.
   if (words.slice(0, -own.length).some((word) => /^--directory\b/.test(word))) return null;
   const commands = code
@@ -88,16 +93,22 @@ function stepsOf({ words, usesShell }: Step, folder: string, depth: number): rea
   const isPlain = words.length <= 2 && own.length === words.length && !commands.some((line) => USES_SHELL.test(line));
   const steps = lines.map((line) => {
     const inner = (line.match(WORD) ?? []).map((word) => word.replace(/['"]/g, ''));
-    return stepsOf({ words: inner, usesShell: usesShell || !isPlain }, folder, depth + 1);
+    return stepsOf({ words: inner, usesShell: usesShell || !isPlain }, withAssignments(place, code), depth + 1);
   });
   return steps.every((some) => some !== null) ? steps.flat() : null;
 }
 
+/** Adds the variables that shell code may set. Only their names matter. */
+function withAssignments({ folder, env }: Place, code: string): Place {
+  const assigned = Array.from(code.matchAll(/(\w+)=/g), ([, name = '']) => [name, ''] as const);
+  return { folder, env: { ...env, ...Object.fromEntries(assigned) } };
+}
+
 /** Returns the shell code that a command runs, or null if the command is no known script. */
-export function codeOf([program = '', ...args]: readonly string[], folder: string): string | null {
+export function codeOf([program = '', ...args]: readonly string[], { folder, env = {} }: Place): string | null {
   const name = basename(program);
   if (/^(?:p?npm|yarn)$/.test(name)) return codeOfPackageScript(name, args, folder);
-  if (/^g?make$/.test(name)) return recipeOf(args, folder);
+  if (/^g?make$/.test(name)) return recipeOf(args, folder, Object.keys(env));
   const isShell = /^(?:ba|da)?sh$/.test(name);
   // Package managers install programs as shell scripts too.
   if (!isShell && (!program.includes('/') || /node_modules\/\.bin\//.test(program))) return null;

@@ -20,8 +20,8 @@ export function scriptFramework(request: FrameworkRequest, detect: Script['detec
   const source = [id, ...sourcesOf(request)].join('\n');
   const words = source.split(/[^\w.]/);
   const named = findLaunchers(command, folder);
-  const { hasOtherSteps, lastStart } = shapeOf(command, folder);
-  const code = codeOf(command, folder) ?? '';
+  const { hasOtherSteps, lastStart } = shapeOf(command, request);
+  const code = codeOf(command, request) ?? '';
   const whole = wholeCommand({ id, script: shellWords(command), source, code, folder }, null);
   const framework: Framework = {
     ...whole,

@@ -24,6 +24,17 @@ const REPLACED = {
   cargo: /^(?:-q|--quiet|-v+|--verbose|--no-fail-fast|--(?:color|message-format|target-dir)(?:=.*)?)$/,
   harness: /^(?:-q|--quiet|--format(?:=.*)?)$/,
 };
+/** Matches those of these flags that may be an error, as they are in some versions. Only Cargo itself can tell. */
+const MAY_BE_REFUSED = new RegExp(
+  [
+    / --format[ =](?!(?:pretty|terse) )/,
+    / --color[ =](?!(?:auto|always|never) )/,
+    / --message-format[ =](?!(?:human|short|json) )/,
+    /^(?=(?:(?! -- ).)* (?:-q|--quiet) )(?=(?:(?! -- ).)* (?:-v+|--verbose) )/,
+  ]
+    .map(({ source }) => source)
+    .join('|'),
+);
 const WITH_VALUE = /^--(?:color|message-format|target-dir|format)$/;
 const ANNOUNCED = /^ +(?:Running (?:unittests )?(?<source>[^`(]+) \(|Doc-tests )/;
 const DOCTESTS = 'doctests';
@@ -49,6 +60,8 @@ export async function detectCargoTest(request: FrameworkRequest): Promise<Framew
   };
   const flag = command.find((word) => /^(?:--no-run|-h|--help|--list)$/.test(word));
   if (flag !== undefined) throw new NotDivided(`${flag} runs no tests`, observer);
+  if (MAY_BE_REFUSED.test(`${command.join(' ')} `))
+    throw new NotDivided('Cargo may refuse its flags for the output', observer);
   const select = (tests: readonly Test[]): TestStep => ({
     script: `${cargoPrelude(request)}\nquorate_use_selection\n${withLogFiles(cargoCommand(command), 'cargo')}`,
     files: {

@@ -36,6 +36,14 @@ it.each<[string, Record<string, string>, boolean]>([
     true,
   ],
   ['make test', { Makefile: 'all:\r\n\tcc a.c\r\ntest:\r\n\tgo test ./...\r\n\r\nlint:\r\n\tvet' }, true],
+  ['make test', { Makefile: 'GIVEN ?= pytest\ntest:\n\t$(GIVEN)\n' }, false],
+  ['make test', { Makefile: 'GIVEN = pytest\ntest:\n\t$(GIVEN)\n' }, true],
+  ['env PYTEST=./wrap make test', { Makefile: 'PYTEST ?= pytest\ntest:\n\t$(PYTEST)\n' }, false],
+  [
+    'sh ci.sh',
+    { 'ci.sh': 'export PYTEST=./wrap\nmake test', Makefile: 'PYTEST ?= pytest\ntest:\n\t$(PYTEST)\n' },
+    false,
+  ],
   ['make test ARGS=;rm', { Makefile: 'test:\n\tpytest $(ARGS)\n' }, false],
   ['make test', { Makefile: 'test: build\n\tpytest\n' }, false],
   ['make test', { Makefile: 'CHECKS = test\n$(CHECKS): lint\ntest:\n\tpytest\n' }, false],
@@ -60,7 +68,7 @@ it.each<[string, Record<string, string>, boolean]>([
   ['sh ci.sh', { 'ci.sh': 'trap cleanup EXIT\npytest\n' }, false],
 ])('%s with %j: %s', async (command, files, expected) => {
   const { path } = await projectFolder(files);
-  expect(!shapeOf(command.split(' '), path).hasOtherSteps).toBe(expected);
+  expect(!shapeOf(command.split(' '), { folder: path, env: { GIVEN: './wrap' } }).hasOtherSteps).toBe(expected);
 });
 
 it.each([
@@ -72,7 +80,7 @@ it.each([
   ['test:\n\t./unit_tests # quick\n', null],
 ])('the program that %j stands for is %j', async (Makefile, expected) => {
   const { path } = await projectFolder({ Makefile });
-  expect(shapeOf(['make', 'test'], path).equivalent).toEqual(expected);
+  expect(shapeOf(['make', 'test'], { folder: path }).equivalent).toEqual(expected);
 });
 
 it.each([
@@ -83,5 +91,5 @@ it.each([
   ['./build || exit; jest', null],
 ])('the script %j ends with the start %j', async (script, expected) => {
   const { path } = await projectFolder(npm(script, { build: 'tsc' }));
-  expect(shapeOf(['npm', 'test'], path).lastStart).toBe(expected);
+  expect(shapeOf(['npm', 'test'], { folder: path }).lastStart).toBe(expected);
 });

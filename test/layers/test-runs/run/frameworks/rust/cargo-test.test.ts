@@ -51,3 +51,13 @@ test.each([
 ])('knows whether INSTA_UPDATE=%s updates files', async (INSTA_UPDATE, updates) => {
   expect((await detectCargoTest({ ...requestFor('cargo test'), env: { INSTA_UPDATE } }))?.updatesFiles).toBe(updates);
 });
+
+test.each([
+  ['-q -v', false],
+  ['--color=yes', false],
+  ['-- --format json', false],
+  ['-v --color always -- -q --format terse', true],
+])('divides a command with %s: %s', async (flags, isDivided) => {
+  const detected = await detectCargoTest(requestFor(`cargo test ${flags}`)).catch((error: Error) => error.message);
+  expect(detected).toEqual(isDivided ? expect.objectContaining({ name: 'cargo' }) : expect.stringContaining('refuse'));
+});
