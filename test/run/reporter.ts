@@ -53,13 +53,17 @@ export default class EventReporter implements Reporter {
     send({ kind: 'queued', file: nameOf(module) });
   }
 
-  onTestCaseResult({ module, fullName }: TestCase): void {
+  onTestCaseResult(test: TestCase): void {
+    const { module, fullName } = test;
     send({ kind: 'test', file: nameOf(module), title: fullName });
+    sendFailure(module, fullName, test.result().state === 'failed' ? test.result().errors : []);
   }
 
   onTestModuleEnd(module: TestModule): void {
     const file = module.relativeModuleId;
-    for (const failure of failuresOf(module)) send({ kind: 'failure', failure });
+    sendFailure(module, 'loading it or a hook failed', module.errors());
+    for (const suite of module.children.allSuites())
+      sendFailure(module, `${suite.fullName}: a hook failed`, suite.errors());
     // After a failed hook, vitest marks the remaining tests as skipped.
     const skipped = module.state() === 'failed' ? [] : [...module.children.allTests('skipped')];
     const skips = skipped.map((test) => ({ title: test.fullName, file, missing: test.meta().missing ?? [] }));
@@ -96,21 +100,11 @@ function runnersNote({ project }: TestModule): string {
   return project.name.endsWith(':workers') ? ' (with workers)' : '';
 }
 
-function failuresOf(module: TestModule): Failure[] {
-  const places = [
-    { title: 'loading it or a hook failed', errors: module.errors() },
-    ...module.children
-      .allSuites()
-      .map((suite) => ({ title: `${suite.fullName}: a hook failed`, errors: suite.errors() })),
-    ...module.children.allTests('failed').map((test) => ({ title: test.fullName, errors: test.result().errors ?? [] })),
-  ];
-  return places
-    .filter(({ errors }) => errors.length > 0)
-    .map(({ title, errors }) => ({
-      title: title + runnersNote(module),
-      details: errors.flatMap((error) => explain(error)),
-      file: module.relativeModuleId,
-    }));
+/** Sends nothing if there are no errors. */
+function sendFailure(module: TestModule, title: string, errors: readonly SerializedError[] = []): void {
+  if (errors.length === 0) return;
+  const details = errors.flatMap((error) => explain(error));
+  send({ kind: 'failure', failure: { title: title + runnersNote(module), details, file: module.relativeModuleId } });
 }
 
 /** A test may throw any value, and give any value as a cause. */

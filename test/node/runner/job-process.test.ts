@@ -117,7 +117,7 @@ it.each([
   const child = spawn('sh', ['-c', script], { stdio: 'ignore' });
   const pid = child.pid ?? 0;
   // The event loop would reap it.
-  while (readProcessStat(pid)?.state !== 'Z');
+  while ((readProcessStat(pid)?.state ?? 'Z') !== 'Z');
   expect(hadTermHandler(pid, 10)).toBe(expected);
   await once(child, 'exit');
 });

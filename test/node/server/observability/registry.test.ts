@@ -10,8 +10,7 @@ describe('the delay of the event loop', () => {
 
   it('is at least the longest time for which the event loop was blocked, in our metric and that of the library', async () => {
     await sleep(20);
-    const until = performance.now() + BLOCKED_MS;
-    while (performance.now() < until);
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, BLOCKED_MS);
     await sleep(20);
     const text = await metrics.registry.metrics();
     const valueOf = (name: string): number =>
