@@ -197,8 +197,9 @@ function isExcused(facts: EventFacts, all: readonly EventFacts[]): boolean {
   if (isRefGone && others.some((other) => other.isCurrent && isOfPush(other.event) === isOfPush(event))) return true;
   // Anyone can open and close a pull request for a commit that has long been tested.
   if (isRefGone && event.stage.kind === 'superseded' && !isOfPush(event) && others.length > 0) return true;
-  const isCancelled = pipeline?.status === 'canceled' && !isCurrent && !hasFailedJob(pipeline);
-  if (!isCancelled && event.stage.kind !== 'superseded') return false;
+  const isCancelled = pipeline?.status === 'canceled' && !hasFailedJob(pipeline);
+  // A ref that is still at the commit has no later event that would test it, as after its pipeline has expired.
+  if (isCurrent || (!isCancelled && event.stage.kind !== 'superseded')) return false;
   // The commit may have gone on to another ref. Otherwise, a push and its pull request may have different jobs.
   return others.some((other) => other.isCurrent || isOfPush(other.event) === isOfPush(event));
 }

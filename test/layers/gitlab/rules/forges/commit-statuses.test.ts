@@ -49,6 +49,11 @@ describe('the status of a commit', () => {
       [past(ran(BRANCH, 'success')), gone(ended(REQUEST, { kind: 'superseded', reason: 'x' }))],
       'success',
     ],
+    [
+      'an unfinished pipeline that has expired beside a success',
+      [ended(BRANCH, { kind: 'superseded', reason: 'its pipeline has expired' }), ran(REQUEST, 'success')],
+      'error',
+    ],
     ['a pull request without any job', [withoutJobs(BRANCH), withoutJobs(REQUEST)], 'error'],
     ['a pipeline of manual jobs', [ran(REQUEST, 'success', { counts: { manual: 1 } })], 'error'],
     ['a stuck pipeline', [ran(BRANCH, 'running', { problem: 'the token has expired' })], 'error'],
