@@ -128,7 +128,7 @@ export interface AttemptEnd {
 export const UNENFORCED_LIMITS = 'its machine could not enforce its limits';
 /** The words in the reason of an attempt whose log lacks some of its output. */
 export const INCOMPLETE_OUTPUT = 'is incomplete, because this machine could not store it';
-/** The words in the reason of an attempt that asked for reuse, and has run without one of its services. */
+/** The words in the reason of an attempt that has run without one of its services, if that matters for reuse. */
 export const MISSING_SERVICE = 'one of its services failed or was not ready';
 
 /** The tree of the files that an attempt produced. */

@@ -76,7 +76,10 @@ export function tainted<Marked extends Job>(job: Marked): Marked {
  */
 export function taintsParent(child: FinalJob, parent: JobId): boolean {
   if (child.past.some((attempt) => hasFailed(attempt) || hasFlaw(attempt))) return true;
-  return child.state !== 'succeeded' && !wasCancelledBy(child, jobPrincipalId(parent));
+  if (child.state === 'succeeded') return false;
+  // A cancelled attempt does not say whether it has had its services.
+  const mayLackService = child.spec.services !== undefined && child.past.length > 0;
+  return mayLackService || !wasCancelledBy(child, jobPrincipalId(parent));
 }
 
 /** An attempt that has lost a process for lack of memory counts too, even if its command has not noticed that. */

@@ -108,3 +108,8 @@ export type JobReuse =
  * The label is the submitter's word; the cluster does not check it.
  */
 export const TEST_JOB_LABEL = 'quorate.test-job';
+
+/** Whether the way in which a job ends decides if its own result, or that of its parent, can be reused. */
+export function mayDecideReuse({ reuse, labels }: Pick<JobSpec, 'reuse' | 'labels'>): boolean {
+  return reuse !== undefined || labels?.[TEST_JOB_LABEL] !== undefined;
+}

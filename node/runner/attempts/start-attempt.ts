@@ -4,6 +4,7 @@ import { isDebugCopy } from '../../../src/jobs/debug-copy.ts';
 import { demandFromSpec } from '../../../src/jobs/demand.ts';
 import { type AttemptEnd, MISSING_SERVICE } from '../../../src/jobs/job.ts';
 import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
+import { mayDecideReuse } from '../../../src/jobs/reuse.ts';
 import { signalOfExitCode } from '../../../src/jobs/signal-codes.ts';
 import type { AttemptLayout } from '../../platform/attempts/attempt-layout.ts';
 import { type AdbRelay, openAdbRelay } from '../adb/adb-relay.ts';
@@ -211,7 +212,7 @@ function release(dependencies: StartDependencies, acquired: Acquired, ended: Pro
     ended.kind === 'exited' && ended.cause === null && tryCleanUp(dependencies, assignment, isolation.remarks);
   if (remarks) output.join().write('stderr', Buffer.from(remarks));
   const lackedService =
-    assignment.spec.reuse !== undefined && tryCleanUp(dependencies, assignment, isolation.lackedService);
+    mayDecideReuse(assignment.spec) && tryCleanUp(dependencies, assignment, isolation.lackedService);
   const diagnostics = hasFailed(ended) && tryCleanUp(dependencies, assignment, isolation.diagnostics);
   if (diagnostics) output.join().write('stderr', Buffer.from(diagnostics));
   const lostOutput = output.end();

@@ -9,6 +9,7 @@ import {
   assign,
   createGroup,
   ended,
+  ending,
   FAILED,
   groupId,
   I1,
@@ -86,6 +87,17 @@ it.each([
   expect(replica.propose(asParent, commands)).toMatchObject([{ ok: true }]);
   const cancel = { kind: 'cancel', job: jobId(3), mode: 'any' } as const;
   expect(who === 'the job' ? replica.propose(asParent, [cancel]) : replica.local(cancel)).toMatchObject([{ ok: true }]);
+  expect(whyNotReusable(replica.job(1))).toBe(expected);
+});
+
+it.each([
+  [{}, null],
+  [{ services: [{ image: TAG }] }, 'tainted'],
+])('a job that cancels its running child with %j counts as %s', (spec, expected) => {
+  const { replica } = family({ image: TAG }, { image: TAG, ...spec });
+  replica.propose(jobPrincipal({ id: jobId(1), attempt: 1 }), [{ kind: 'cancel', job: jobId(2), mode: 'any' }]);
+  expect(whyNotReusable(replica.job(1))).toBeNull();
+  replica.system(ended(2, 1, ending({ outcome: 'cancelled' })));
   expect(whyNotReusable(replica.job(1))).toBe(expected);
 });
 

@@ -335,6 +335,7 @@ chown 1234, 1235, "/srv/x", "$ENV{QUORATE_OUTPUTS}/z" or die`;
 
   test.each([
     [{ reuse: {} }, [5432], 'one of its services failed or was not ready'],
+    [{ labels: { 'quorate.test-job': 'true' } }, [5432], 'one of its services failed or was not ready'],
     [{ reuse: {} }, [], null],
     [{}, [5432], null],
   ])('with %j and a service for the ports %j that ends has the note %j', async (spec, ports, reason) => {
