@@ -1,8 +1,9 @@
 import { SYSTEM } from '../../../src/access/auth.ts';
 import type { ListedRefs } from '../rules/forges/list-refs.ts';
 import { trustOfRef } from '../rules/forges/preparation.ts';
-import { parseRef, type Repository } from '../rules/forges/repository.ts';
+import { headKey, parseRef, type Repository } from '../rules/forges/repository.ts';
 import { pipelinesOfProtectedRefs, preparingAsProtected } from '../state/repository-events.ts';
+import { GitlabTables } from '../state/tables.ts';
 import type { ForgeContext } from './forge-context.ts';
 import { OutsideFailure } from './outside-requests.ts';
 
@@ -33,6 +34,9 @@ export async function compareProtection(
       (await forges.clientOf(repository).isProtected(parsed.name, signal));
     const isProtected = current.has(ref) && trustOfRef(parsed, settings, isProtectedBranch) === 'protected';
     if (ofRef.every(({ trust }) => (trust === 'protected') === isProtected)) continue;
+    // Another branch may have been renamed to this name.
+    const head = replica.state.of(GitlabTables).repositoryHeads.get(headKey({ repository: id, ref }));
+    if (isProtected && (head === undefined || head.isDoubted)) continue;
     const [result] = await replica.propose(SYSTEM, [{ kind: 'noteRefProtection', id, ref, isProtected }]);
     if (result?.ok === false) throw new OutsideFailure(result.message);
   }

@@ -38,11 +38,21 @@ const POLLED = { kind: 'receiveRepositoryEvent', cause: 'poll', commit: null } a
  * before it had recorded the refs, this only records them, so that old commits start nothing.
  * @throws OutsideFailure
  */
-export async function compareRefs(context: ForgeContext, repository: Repository, current: Refs): Promise<void> {
+export async function compareRefs(
+  context: ForgeContext,
+  repository: Repository,
+  current: Refs,
+  signal: AbortSignal,
+): Promise<void> {
   const { id } = repository;
   const { repositories, repositoryHeads, repositoryEvents } = context.replica.state.of(GitlabTables);
   // Connecting may have ended during the request, and then the answer may contain a push that has followed it.
-  if (repositories.get(id)?.knowsRefs !== true) return await recordRefs(context, id, current);
+  if (repositories.get(id)?.knowsRefs !== true)
+    return await recordRefs(
+      context,
+      id,
+      await withoutGreenRequests(context.forges.clientOf(repository), current, signal),
+    );
   await skipImportedTags(context, repository, current);
   const heads = repositoryHeads.by.repository.of(id).from();
   const known = new Map(heads.map((head) => [head.ref, head]));

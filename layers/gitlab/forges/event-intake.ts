@@ -80,7 +80,7 @@ export class EventIntake {
           const { commits } = await forge.listRefs(BRANCHES_AND_TAGS, signal);
           // Trust is withdrawn even if the pull requests cannot be read.
           await compareProtection(this.#context, repository, commits, signal);
-          await compareRefs(this.#context, repository, await withPullRequests(forge, commits, signal));
+          await compareRefs(this.#context, repository, await withPullRequests(forge, commits, signal), signal);
           this.#pollAt = monotonicNow() + FORGE_TIMES.pollMs;
         }
         this.#pause.reset();
@@ -134,11 +134,16 @@ export class EventIntake {
     const seen = await lookAtRef(forge, repository, event, signal);
     const ofCommit = repositoryEvents.by.commit.of(commitKey(event)).from();
     const previous = repositoryEvents.get(head?.event ?? '');
+    const isProtectedBranch = seen?.trust === 'protected' && parseRef(event.ref).kind === 'branch';
+    // A manual run can come before the comparison of refs has noticed that the branch has lost commits.
+    const mayBeRewound =
+      isProtectedBranch && !isOfForge(event) && head !== undefined && head.commit !== seen.position.commit;
+    const isRewound = mayBeRewound && !(await forge.contains(seen.position.commit, head.commit, signal));
     const judgement = judgeEvent(event, {
       current: seen?.position ?? null,
-      head: head && { ...head, event: previous?.id ?? null },
+      head: head && { ...head, event: previous?.id ?? null, ...(isRewound && { isDoubted: true }) },
       isSourceOfRequest: isSourceOfRequest(replica.state, event),
-      isProtectedBranch: seen?.trust === 'protected' && parseRef(event.ref).kind === 'branch',
+      isProtectedBranch,
       isRepeated: ofCommit.some(({ id, ref }) => id !== event.id && ref === event.ref),
     });
     if (judgement.kind === 'end') {

@@ -102,19 +102,25 @@ export class StatusReporter {
     const hasUntestedRef = findUntestedRefs(this.#context.replica.state, this.#id).some(
       (head) => head.commit === commit,
     );
+    const headOf = (ref: string): RepositoryHead | undefined =>
+      repositoryHeads.get(headKey({ repository: this.#id, ref }));
     return Array.from(events, (event) => {
-      const head = repositoryHeads.get(headKey({ repository: this.#id, ref: event.ref ?? '' }));
+      const head = headOf(event.ref ?? '');
       const isCurrent = head?.commit === commit;
       const isBehind = ({ branches, commit: known }: RepositoryHead): boolean =>
         known !== commit && typeof branches?.source === 'string' && `refs/heads/${branches.source}` === event.ref;
+      const sourceRef = head?.branches?.source ? `refs/heads/${head.branches.source}` : undefined;
+      const isSourceBehind = sourceRef !== undefined && headOf(sourceRef)?.commit !== commit;
+      const isAnyBehind = (): boolean =>
+        isSourceBehind || repositoryHeads.by.pullRequests.of(this.#id).from().some(isBehind);
       return {
         event,
         pipeline: event.stage.kind === 'started' ? pipelines.get(event.stage.pipeline) : undefined,
         isCurrent,
-        sourceRef: head?.branches?.source ? `refs/heads/${head.branches.source}` : undefined,
+        sourceRef,
+        isForgotten: head?.event === null,
         isRefGone: head === undefined && event.stage.kind !== 'received',
-        awaitsPullRequest:
-          hasUntestedRef || (isCurrent && repositoryHeads.by.pullRequests.of(this.#id).from().some(isBehind)),
+        awaitsPullRequest: hasUntestedRef || (isCurrent && isAnyBehind()),
       };
     });
   }

@@ -358,6 +358,10 @@ function endEvent(
   putEvent(changes, { ...event, stage });
   const ref = parseRef(event.ref);
   if (stage.kind !== 'failed' || ref.kind === 'pullRequest') return;
+  const { repositoryHeads } = changes.state.of(GitlabTables);
+  const head = repositoryHeads.get(headKey(event));
+  if (head?.event === event.id)
+    changes.put(repositoryHeads, headKey(head), { ...head, untestedSince: event.before ?? null });
   const name = nameOfRepository(repository);
   noteResult(changes, {
     project: event.project,

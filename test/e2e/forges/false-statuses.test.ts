@@ -219,6 +219,7 @@ describe(
         'origin',
         ...Object.entries(moved).map(([name, to]) => `${to}:refs/heads/${name}`),
       );
+      expect((await repo.quorate(['repo', 'run', repo.name, 'main'])).stderr).toContain('waits for approval');
       repo.push('mine', { mine: '' });
       await waitUntil('the new name', async () => {
         await gitea.ask(`PATCH /repos/${repo.name}/branches/mine`, { name: 'Stable' });

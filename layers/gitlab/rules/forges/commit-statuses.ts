@@ -63,7 +63,9 @@ export interface EventFacts {
   readonly isRefGone: boolean;
   /** For an open pull request of the repository itself, the ref of its branch. */
   readonly sourceRef?: string | undefined;
-  /** Whether an open pull request has the commit, and the cluster has not yet made an event of that. */
+  /** Whether the head of the event's ref no longer names any event, so that a pull request would run it again. */
+  readonly isForgotten?: boolean;
+  /** Whether an open pull request has the commit, and the cluster has not yet made its event or that of its branch. */
   readonly awaitsPullRequest: boolean;
 }
 
@@ -182,13 +184,20 @@ function withForgottenFailure(wanted: readonly WantedStatus[], shown: readonly S
   );
 }
 
+/** An event without jobs does not replace a pipeline that has not passed. */
 function latestOfEachRef(all: readonly EventFacts[]): readonly EventFacts[] {
-  return [...new Map(all.map((facts) => [facts.event.ref, facts])).values()];
+  const latest = new Map<string | null, EventFacts>();
+  for (const facts of all) {
+    const earlier = latest.get(facts.event.ref)?.pipeline;
+    const isEarlierKept = facts.event.stage.kind === 'noJobs' && earlier !== undefined && earlier.status !== 'success';
+    if (!isEarlierKept) latest.set(facts.event.ref, facts);
+  }
+  return [...latest.values()];
 }
 
 /** Returns whether an event that has not tested the commit, or whose ref is gone, leaves the result to the others. */
 function isExcused(facts: EventFacts, all: readonly EventFacts[]): boolean {
-  const { event, pipeline, isCurrent, isRefGone } = facts;
+  const { event, pipeline, isCurrent, isRefGone, isForgotten = false } = facts;
   // The pipeline of a tag often only publishes, so it stands in for no branch or pull request.
   const others = all.filter(
     (other) => other !== facts && other.pipeline !== undefined && (isOfTag(event) || !isOfTag(other.event)),
@@ -197,9 +206,10 @@ function isExcused(facts: EventFacts, all: readonly EventFacts[]): boolean {
   if (isRefGone && others.some((other) => other.isCurrent && isOfPush(other.event) === isOfPush(event))) return true;
   // Anyone can open and close a pull request for a commit that has long been tested.
   if (isRefGone && event.stage.kind === 'superseded' && !isOfPush(event) && others.length > 0) return true;
-  const isCancelled = pipeline?.status === 'canceled' && !hasFailedJob(pipeline);
-  // A ref that is still at the commit has no later event that would test it, as after its pipeline has expired.
-  if (isCurrent || (!isCancelled && event.stage.kind !== 'superseded')) return false;
+  const isCancelled = pipeline?.status === 'canceled' && !isCurrent && !hasFailedJob(pipeline);
+  // No later event would test a ref that has stayed at the commit, as after its pipeline has expired.
+  const isSuperseded = event.stage.kind === 'superseded' && (!isCurrent || isForgotten);
+  if (!isCancelled && !isSuperseded) return false;
   // The commit may have gone on to another ref. Otherwise, a push and its pull request may have different jobs.
   return others.some((other) => other.isCurrent || isOfPush(other.event) === isOfPush(event));
 }
@@ -222,7 +232,7 @@ function isOfPush({ ref }: RepositoryEvent): boolean {
 }
 
 function waitingForPullRequest({ event }: EventFacts): Verdict {
-  const description = 'Waits for the event of its pull request';
+  const description = 'Waits for the events of its pull request and branch';
   return { state: 'pending', description, page: pageOfEvent(event), weight: WEIGHTS.counted };
 }
 

@@ -2,7 +2,7 @@ import type { GroupId, JobId } from '../../../../src/base/ids.ts';
 import type { Timestamp } from '../../../../src/base/time.ts';
 import type { RefTrust } from '../../../../src/jobs/ref-trust.ts';
 import type { VariableValues } from '../job/variables.ts';
-import { parseRef, type RefPosition } from './repository.ts';
+import { parseRef, type RefPosition, type RepositoryHead } from './repository.ts';
 
 /**
  * An event is a reason to look at one ref of a connected repository. It passes through these stages:
@@ -100,12 +100,14 @@ export function isPast({ stage }: Pick<RepositoryEvent, 'stage'>): boolean {
  */
 export function baseOfPush(
   event: Pick<RepositoryEvent, 'before'>,
-  head: RefPosition | undefined,
+  head: Pick<RepositoryHead, 'commit' | 'untestedSince'> | undefined,
   previous: RepositoryEvent | undefined,
   { commit }: RefPosition,
 ): string | undefined {
   const isUntested = previous !== undefined && UNTESTED.includes(previous.stage.kind);
-  const base = event.before ?? (isUntested ? previous.before : head?.commit);
+  const isRemoved = previous === undefined && head?.untestedSince !== undefined;
+  const tested = isRemoved ? (head.untestedSince ?? undefined) : head?.commit;
+  const base = event.before ?? (isUntested ? previous.before : tested);
   return base === commit ? undefined : base;
 }
 

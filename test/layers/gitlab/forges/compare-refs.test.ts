@@ -6,6 +6,8 @@ import type { Command } from '../../../../src/state/proposal.ts';
 import { TestReplica } from '../../../src/builders.ts';
 import { commitId, connectRepository, REPOSITORY_COMMANDS } from '../../../src/repository-builders.ts';
 
+const { signal } = new AbortController();
+
 it('starts no pipeline for a tag that is newer than a restored backup, but for branches and later tags', async () => {
   const replica = TestReplica.founded();
   replica.system({ kind: 'raiseLevel', level: 6 });
@@ -25,7 +27,8 @@ it('starts no pipeline for a tag that is newer than a restored backup, but for b
     await compareRefs(
       context as never,
       repositories.get('app')!,
-      await withPullRequests(forge as never, commits, new AbortController().signal),
+      await withPullRequests(forge as never, commits, signal),
+      signal,
     );
     return Array.from(repositoryEvents.by.received.of('app').from(), ({ ref }) => ref);
   };
@@ -33,4 +36,19 @@ it('starts no pipeline for a tag that is newer than a restored backup, but for b
   commits.set('refs/tags/v2', commitId(1));
   // The branch gets no second event while its first one waits.
   expect(await refsOfEvents()).toEqual(['refs/heads/main', 'refs/tags/v2']);
+});
+
+it('records no green pull request after an interrupted connection', async () => {
+  const replica = TestReplica.founded();
+  replica.system({ kind: 'raiseLevel', level: 6 });
+  replica.local(connectRepository('app'));
+  const { repositories, repositoryHeads } = replica.state.of(GitlabTables);
+  const statusesOf = async (commit: string) =>
+    commit === commitId(1) ? [{ context: 'quorate', state: 'success' }] : [];
+  const propose = async (_by: unknown, commands: Command[]) => replica.system(...commands);
+  const context = { replica: { state: replica.state, propose }, forges: { clientOf: () => ({ statusesOf }) } };
+  const branches = { source: null, target: 'main' };
+  const refs = new Map([1, 2].map((number) => [`refs/pull/${number}/head`, { commit: commitId(number), branches }]));
+  await compareRefs(context as never, repositories.get('app')!, refs, signal);
+  expect([...repositoryHeads.keys()]).toEqual(['app refs/pull/2/head']);
 });

@@ -54,6 +54,19 @@ function leader() {
       });
       return commitId(number);
     },
+    /** Makes the event of a pull request that has no jobs, and whose branch the cluster has not seen. */
+    openRequest(source: string | null) {
+      const [event, commit] = ['request', commitId(9)];
+      const advance = (previous: string | null, step: object) => {
+        const { index } = repositoryEvents.get(event)!;
+        replica.system({ kind: 'advanceRepositoryEvent', event, index, previous, step } as never);
+      };
+      replica.system({ ...REPOSITORY_COMMANDS.receiveRepositoryEvent, event, commit, ref: 'refs/pull/1/head' });
+      const position = { commit, branches: { source, target: 'main' } };
+      advance(null, { kind: 'awaitApproval', position, isDoubted: false });
+      advance(event, { kind: 'end', stage: { kind: 'noJobs', reason: 'no rule' }, isRefGone: false });
+      return commit;
+    },
     async workFor(ms: number) {
       for (const end = now + ms; now < end; now += 1000) if (reporter.hasWork) await reporter.work(leadership.signal);
     },
@@ -106,4 +119,14 @@ it('a commit is done after one check if all requests have succeeded', async () =
   push(1);
   await workFor(2 * FORGE_TIMES.verifyMs);
   expect(isDone()).toBe(true);
+});
+
+it.each([
+  ['topic', 'pending'],
+  [null, 'error'],
+])('a pull request from the branch %s is %s until its push is known', async (source, state) => {
+  const { openRequest, workFor, shown } = leader();
+  const commit = openRequest(source);
+  await workFor(1000);
+  expect(shown.get(commit)?.state).toBe(state);
 });

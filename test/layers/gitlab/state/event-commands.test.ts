@@ -37,3 +37,30 @@ it.each([
   advance('closed', 'refs/pull/1/head', { kind: 'end', stage: { kind: 'ignored', reason: 'closed' }, isRefGone: true });
   expect(repositoryEvents.get('push')?.stage.kind).toBe(expected);
 });
+
+it('remembers the changes of a failed push after its event is gone', () => {
+  const { replica, repositoryEvents, repositoryHeads } = connected();
+  const ref = 'refs/heads/main';
+  const advance = (event: string, step: object) => {
+    const previous = repositoryHeads.get(`app ${ref}`)?.event ?? null;
+    const command = {
+      kind: 'advanceRepositoryEvent',
+      event,
+      index: repositoryEvents.get(event)!.index,
+      previous,
+      step,
+    };
+    expect(replica.system(command as never)).toMatchObject([{ ok: true }]);
+  };
+  const push = (event: string, number: number) => {
+    replica.system({ ...REPOSITORY_COMMANDS.receiveRepositoryEvent, event, ref });
+    advance(event, { kind: 'awaitApproval', position: { commit: commitId(number) }, isDoubted: false });
+  };
+  const heads = [{ ref, commit: commitId(1) }];
+  replica.system({ ...REPOSITORY_COMMANDS.noteRepositoryRefs, heads });
+  push('failing', 2);
+  advance('failing', { kind: 'end', stage: { kind: 'failed', reason: 'timeout' }, isRefGone: false });
+  repositoryEvents.delete('failing');
+  push('next', 3);
+  expect(repositoryEvents.get('next')?.before).toBe(commitId(1));
+});

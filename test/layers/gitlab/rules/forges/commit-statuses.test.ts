@@ -54,6 +54,17 @@ describe('the status of a commit', () => {
       [ended(BRANCH, { kind: 'superseded', reason: 'its pipeline has expired' }), ran(REQUEST, 'success')],
       'error',
     ],
+    [
+      'a branch whose wait for approval has ended with its request',
+      [{ ...ended(BRANCH, { kind: 'superseded', reason: 'x' }), isForgotten: true }, ran('refs/heads/b', 'success')],
+      'success',
+    ],
+    [
+      'a failed request that has no jobs later',
+      [ran(BRANCH, 'success'), ran(REQUEST, 'failed'), withoutJobs(REQUEST)],
+      'failure',
+    ],
+    ['the same while it waits', [ran(BRANCH, 'success'), ran(REQUEST, 'manual'), withoutJobs(REQUEST)], 'pending'],
     ['a pull request without any job', [withoutJobs(BRANCH), withoutJobs(REQUEST)], 'error'],
     ['a pipeline of manual jobs', [ran(REQUEST, 'success', { counts: { manual: 1 } })], 'error'],
     ['a stuck pipeline', [ran(BRANCH, 'running', { problem: 'the token has expired' })], 'error'],
