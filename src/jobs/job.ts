@@ -130,6 +130,8 @@ export const UNENFORCED_LIMITS = 'its machine could not enforce its limits';
 export const INCOMPLETE_OUTPUT = 'is incomplete, because this machine could not store it';
 /** The words in the reason of an attempt that has run without one of its services, if that matters for reuse. */
 export const MISSING_SERVICE = 'one of its services failed or was not ready';
+/** The words in the reason of an attempt that has left `IGNORED_FAILURE_FILE`, if that matters for reuse. */
+export const IGNORED_FAILURE = 'its script has ignored a failure';
 
 /** The tree of the files that an attempt produced. */
 export interface AttemptOutputTree {

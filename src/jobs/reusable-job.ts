@@ -6,6 +6,7 @@ import { parseDuration } from '../base/units.ts';
 import {
   type EndedAttempt,
   type FinalJob,
+  IGNORED_FAILURE,
   INCOMPLETE_OUTPUT,
   isFinal,
   type Job,
@@ -87,9 +88,10 @@ function hasFailed(attempt: EndedAttempt): boolean {
   return attempt.outcome === 'failed' || attempt.outcome === 'timedOut' || ranOutOfMemory(attempt);
 }
 
-/** Whether the machine could not enforce the limits of an attempt, store all its output, or provide its services. */
-function hasFlaw({ reason }: EndedAttempt): boolean {
-  return [UNENFORCED_LIMITS, INCOMPLETE_OUTPUT, MISSING_SERVICE].some((words) => reason?.includes(words));
+/** Whether an attempt has lacked its limits, its services or some of its log, or has ignored a failure of its script. */
+function hasFlaw({ reason, cut }: EndedAttempt): boolean {
+  const flaws = [UNENFORCED_LIMITS, INCOMPLETE_OUTPUT, MISSING_SERVICE, IGNORED_FAILURE];
+  return cut !== undefined || flaws.some((words) => reason?.includes(words));
 }
 
 function endedWithoutVerdict({ state }: Job): boolean {

@@ -109,6 +109,12 @@ export type JobReuse =
  */
 export const TEST_JOB_LABEL = 'quorate.test-job';
 
+/**
+ * The script of a pipeline's job creates this file in its work folder if its `after_script` has failed. The job may then
+ * lack outputs that the next run would have.
+ */
+export const IGNORED_FAILURE_FILE = '.quorate-ignored-failure';
+
 /** Whether the way in which a job ends decides if its own result, or that of its parent, can be reused. */
 export function mayDecideReuse({ reuse, labels }: Pick<JobSpec, 'reuse' | 'labels'>): boolean {
   return reuse !== undefined || labels?.[TEST_JOB_LABEL] !== undefined;

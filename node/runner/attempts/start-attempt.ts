@@ -1,10 +1,12 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { Rejection } from '../../../src/base/errors.ts';
 import { USUAL_LIMITS } from '../../../src/jobs/attempt-limits.ts';
 import { isDebugCopy } from '../../../src/jobs/debug-copy.ts';
 import { demandFromSpec } from '../../../src/jobs/demand.ts';
-import { type AttemptEnd, MISSING_SERVICE } from '../../../src/jobs/job.ts';
+import { type AttemptEnd, IGNORED_FAILURE, MISSING_SERVICE } from '../../../src/jobs/job.ts';
 import { DEFAULT_NAME } from '../../../src/jobs/plan.ts';
-import { mayDecideReuse } from '../../../src/jobs/reuse.ts';
+import { IGNORED_FAILURE_FILE, mayDecideReuse } from '../../../src/jobs/reuse.ts';
 import { signalOfExitCode } from '../../../src/jobs/signal-codes.ts';
 import type { AttemptLayout } from '../../platform/attempts/attempt-layout.ts';
 import { type AdbRelay, openAdbRelay } from '../adb/adb-relay.ts';
@@ -211,8 +213,7 @@ function release(dependencies: StartDependencies, acquired: Acquired, ended: Pro
   const remarks =
     ended.kind === 'exited' && ended.cause === null && tryCleanUp(dependencies, assignment, isolation.remarks);
   if (remarks) output.join().write('stderr', Buffer.from(remarks));
-  const lackedService =
-    mayDecideReuse(assignment.spec) && tryCleanUp(dependencies, assignment, isolation.lackedService);
+  const flaws = tryCleanUp(dependencies, assignment, () => findFlaws(acquired)) ?? [];
   const diagnostics = hasFailed(ended) && tryCleanUp(dependencies, assignment, isolation.diagnostics);
   if (diagnostics) output.join().write('stderr', Buffer.from(diagnostics));
   const lostOutput = output.end();
@@ -226,8 +227,17 @@ function release(dependencies: StartDependencies, acquired: Acquired, ended: Pro
     together,
     lostOutput,
     hasWritten: output.hasWritten,
-    notes: [...(isolation.notes ?? []), ...(lackedService ? [MISSING_SERVICE] : [])],
+    notes: [...flaws, ...(isolation.notes ?? [])],
   };
+}
+
+/** Returns the notes that keep a result from being reused. They come first, because a long reason is cut. */
+function findFlaws({ assignment, isolation, layout }: Acquired): readonly string[] {
+  if (!mayDecideReuse(assignment.spec)) return [];
+  return [
+    ...(isolation.lackedService?.() ? [MISSING_SERVICE] : []),
+    ...(existsSync(join(layout.work, IGNORED_FAILURE_FILE)) ? [IGNORED_FAILURE] : []),
+  ];
 }
 
 function hasFailed(result: ProcessResult): boolean {

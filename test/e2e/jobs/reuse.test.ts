@@ -434,6 +434,16 @@ describe('reuse', needs('sandboxes'), () => {
     expect((await pipeline(path)).ran).toEqual(['install', 'check']);
   });
 
+  it('keeps no result of a job whose after_script has failed', async () => {
+    const { pipeline } = await team();
+    const job = (command: string) => ({ variables: { QUORATE_INPUTS: 'a' }, script: 'true', after_script: [command] });
+    const config = JSON.stringify({ whole: job('true'), partial: job('false') });
+    const { path, commit } = await projectFolder({ '.gitlab-ci.yml': config, a: '1' });
+    commit();
+    await pipeline(path);
+    expect((await pipeline(path)).ran).toEqual(['partial']);
+  });
+
   it('masks a secret that arrives in an artifact, and withholds it from other jobs', async () => {
     const { pipeline, client } = await team();
     await client.secrets.set({ name: 'TOKEN' }, 'the-private-value');

@@ -174,7 +174,10 @@ export function failuresOf(services: readonly ServiceContainer[], folder: string
   return [...lines, ...nameless].join('');
 }
 
-/** Returns whether a service has failed, or whether its job began without the port that it has waited for. */
+/**
+ * Returns whether a service has failed, or whether its job began without the port that it has waited for. A daemon that
+ * lacks its privileges counts too, because another machine may grant them.
+ */
 export function wasUnavailable(
   service: ServiceContainer,
   services: readonly ServiceContainer[],

@@ -166,6 +166,12 @@ describe('a job that asks for reuse', () => {
     expect(replica.system({ ...hit, index }, { ...miss, index })).toMatchObject([{ ok: false }, { ok: true }]);
   });
 
+  it('leaves no result if its log was cut', () => {
+    const { replica, miss } = waiting();
+    replica.system(miss, assign(1, 1), ended(1, 1, ending({ cut: ['stdout'] })));
+    expect(whyNotReusable(replica.job(1))).toBe('tainted');
+  });
+
   it('leaves no result if its machine could not enforce its limits', () => {
     const { replica, miss } = waiting();
     const reason = 'its machine could not enforce its limits: memory';

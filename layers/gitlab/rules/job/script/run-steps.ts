@@ -1,4 +1,5 @@
 // This module writes the stages of a job that run the user's commands. They need nothing but a shell.
+import { IGNORED_FAILURE_FILE } from '../../../../../src/jobs/reuse.ts';
 import { type CiJob, SCRIPT_TIMED_OUT } from '../ci-job.ts';
 import { quoteWithRegistry } from '../cluster-registry.ts';
 import type { CiJobSettings } from '../settings.ts';
@@ -33,7 +34,10 @@ export function runSteps({ steps }: CiJob, settings: CiJobSettings): readonly st
  * Returns the commands that run `after_script`. They skip it at the timeout of the job, for which the cluster also
  * sends TERM, because gitlab-runner runs nothing after a timeout.
  */
-export function runAfterScript({ afterScript, timeoutMs }: CiJob, settings: CiJobSettings): readonly string[] {
+export function runAfterScript(
+  { afterScript, timeoutMs, listsInputs }: CiJob,
+  settings: CiJobSettings,
+): readonly string[] {
   if (afterScript.length === 0) return [];
   const lastSecond = Math.floor(timeoutMs / 1000) - 1;
   const onFailure = settings.ignoresAfterScriptErrors
@@ -44,6 +48,7 @@ export function runAfterScript({ afterScript, timeoutMs }: CiJob, settings: CiJo
     startTimer(settings.afterScriptTimeoutMs),
     runStep(shownCommands(afterScript, settings), settings),
     `_stop_timer || { echo 'after_script ran longer than RUNNER_AFTER_SCRIPT_TIMEOUT'; _code=${SCRIPT_TIMED_OUT}; }`,
+    ...(listsInputs ? [`[ "$_code" = 0 ] || true >"$_root"/${IGNORED_FAILURE_FILE}`] : []),
     `[ "$_code" = 0 ] || ${onFailure}`,
   ];
 }
