@@ -7,6 +7,7 @@ import type { QuorateClient } from '../../../src/client/client.ts';
 import { VERDICTS } from '../rules/test-run.ts';
 import type { BranchHistory } from '../run/history/branch-history.ts';
 import { identifySuite, type SuiteIdentity } from '../run/history/identify-suite.ts';
+import { findEnclosingJob, withRefOf } from '../run/project/enclosing-job.ts';
 import { importResults } from '../run/history/import-results.ts';
 import { locateHistory } from '../run/history/open-history.ts';
 import { flakyTests, resultsOfTest, slowestTests } from '../run/history/queries.ts';
@@ -199,8 +200,10 @@ function formatRunTime({ durationMs, startedAt }: TestRunView): string {
 
 /** Returns the history that `quorate test` would use with the same flags. */
 async function chooseHistory(context: ActionContext, options: QueryOptions): Promise<ChosenHistory> {
-  const { suite, branch } = await identifySuite(await realpath(options.directory ?? '.'), context.env, options);
+  const folder = await realpath(options.directory ?? '.');
   const client = await chooseCluster(context, options);
+  const job = client && (await findEnclosingJob(client, context.env));
+  const { suite, branch } = await identifySuite(folder, withRefOf(job, context.env), options);
   const stored = locateHistory(context.env, client, { suite, branch, project: options.project });
   const description = `${suite} (branch ${branch}) ${client === null ? 'on this machine' : 'in the cluster'}`;
   return { suite, branch, stored, description };

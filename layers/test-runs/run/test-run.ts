@@ -1,6 +1,5 @@
 import { realpath } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
-import { REF_NAME_LABEL } from '../../../src/jobs/listed-checkout.ts';
 import type { JobView } from '../../../src/api/views/views.ts';
 import { formatCommand } from '../../../src/api/wording/format.ts';
 import { errorMessage } from '../../../src/base/errors.ts';
@@ -21,7 +20,7 @@ import { identifySuite, type SuiteIdentity } from './history/identify-suite.ts';
 import { openHistory, type SuiteHistory } from './history/open-history.ts';
 import { shortHash } from './history/segment-store.ts';
 import { hintsFor, noticesBeforeRun } from './project/differences.ts';
-import { findEnclosingJob } from './project/enclosing-job.ts';
+import { findEnclosingJob, withRefOf } from './project/enclosing-job.ts';
 import { type LocatedProject, locateProject, type ProjectLocation } from './project/locate-project.ts';
 import { findNamedFiles, findProjectFiles, type ProjectFilesRequest } from './project/project-files.ts';
 import { RunSecrets } from './project/run-secrets.ts';
@@ -102,8 +101,7 @@ export async function openTestRun(dependencies: TestRunDependencies, given: Test
   cleanup.use(await reserveResultsFolder(targets.folder));
   await clearReports(targets);
   const around = await surroundingsOf(dependencies);
-  const ofJob = { CI_COMMIT_REF_NAME: around.job?.spec.labels?.[REF_NAME_LABEL] };
-  const identity = await identifySuite(folder, { ...ofJob, ...dependencies.env }, given);
+  const identity = await identifySuite(folder, withRefOf(around.job, dependencies.env), given);
   const owned = cleanup.move();
   const run = { ...identity, dependencies, settings, folder, location, framework, quarantine, targets };
   return { ...run, ...around, [Symbol.asyncDispose]: () => owned.disposeAsync() };

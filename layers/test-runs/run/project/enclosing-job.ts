@@ -1,4 +1,5 @@
 import type { JobSpec } from '../../../../src/api/fields/job-spec.ts';
+import { REF_NAME_LABEL } from '../../../../src/jobs/listed-checkout.ts';
 import type { JobView } from '../../../../src/api/views/views.ts';
 import { isJobId } from '../../../../src/base/ids.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
@@ -18,6 +19,11 @@ export async function findEnclosingJob({ jobs }: QuorateClient, env: NodeJS.Proc
     if (error instanceof ApiError && (error.code === 'notFound' || error.code === 'forbidden')) return null;
     throw error;
   });
+}
+
+/** Adds the name of its ref to the variables of a job that lists its inputs, and has that name only as a label. */
+export function withRefOf(job: JobView | null, env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  return { CI_COMMIT_REF_NAME: job?.spec.labels?.[REF_NAME_LABEL], ...env };
 }
 
 /**

@@ -1,22 +1,21 @@
-import { createHash, randomInt } from 'node:crypto';
+import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { shellCode } from '../../../../src/base/shell-code.ts';
 import { quote } from '../../../../src/base/text.ts';
 import type { WorkerSettings } from '../settings/settings.ts';
-import { foldersNamed, SHARED_NAMES } from '../workers/listing.ts';
+import { foldersNamed, SHARED_NAMES, UNLISTED_NAMES } from '../workers/listing.ts';
 import { longestFirst } from './copied-folders.ts';
 import { OUTSIDE, PROJECT, type ProjectFiles } from './project-files.ts';
 
 /** The file with the path of the work folder in which the project was prepared. */
 export const ORIGIN_FILE = 'origin';
 
-/** The file that holds the result of `timesScript`. */
+/** The file that holds the result of `timesScript`, or what `recordingTimes` has made of it. */
 export const TIMES_SCRIPT_FILE = `${OUTSIDE}/times`;
 /** The modification time that all input files have in the jobs of a test run. */
 export const INPUT_TIME = Date.UTC(2000, 0, 1);
 const PREPARED_AGE_MS = 100 * 365 * 24 * 60 * 60 * 1000;
 const PATHS_PER_COMMAND = 500;
-const DAY_SECONDS = 24 * 60 * 60;
 
 const RELOCATE = shellCode(readFileSync(new URL('./relocate.sh', import.meta.url), 'utf8'));
 const SET_TIMES = shellCode(readFileSync(new URL('./set-times.sh', import.meta.url), 'utf8'));
@@ -92,13 +91,10 @@ export function timesScript(
  * workers see the order in which a preparation has written them. It runs in the work folder.
  */
 export function recordingTimes(): string {
-  // As in `timesScript`, each state of the files needs times of its own.
-  const month = new Date(Date.UTC(1991, randomInt(8 * 12)));
-  const offset = randomInt(14 * DAY_SECONDS, 28 * DAY_SECONDS);
-  const from = [month.toISOString().replace('-', '').slice(0, 6), month.getTime() / 1000, offset].join(' ');
-  const untimed = foldersNamed([...SHARED_NAMES, '.git', '__pycache__']);
-  const record = `_record_times ${PROJECT} ${from} ${untimed} -prune -o && printf '%s\\n' ${quote(SET_TIMES)}`;
-  return `${RECORD_TIMES}\nrm -f ${TIMES_SCRIPT_FILE} && { ${record}; } >${TIMES_SCRIPT_FILE}`;
+  const untimed = foldersNamed([...SHARED_NAMES, ...UNLISTED_NAMES, '.git']);
+  const record = `_record_times ${PROJECT} ${untimed} -prune -o && printf '%s\\n' ${quote(SET_TIMES)}`;
+  const failure = `{ echo 'quorate: the times of the prepared files could not be recorded'; false; }`;
+  return `${RECORD_TIMES}\nrm -f ${TIMES_SCRIPT_FILE} && { ${record}; } >${TIMES_SCRIPT_FILE} || ${failure}`;
 }
 
 function literal(text: string): string {

@@ -9,7 +9,10 @@ if command -v perl >/dev/null; then
 else
   _touch() {
     shift
-    TZ=UTC0 touch -c -t "$@" || exit
+    # A reset sets the times in a folder that has few of the files.
+    for _path; do
+      [ ! -e "$_path" ] || { TZ=UTC0 touch -c -t "$@" || exit; return; }
+    done
   }
   _all
 fi

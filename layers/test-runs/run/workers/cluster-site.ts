@@ -69,7 +69,7 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
   const { pools, sets } = framework.device
     ? await awaitDevices(client, wanted, request)
     : await awaitMachines({ listRunners, measure: () => capacityOf(client, wanted, request) }, request, wait);
-  // After a `--prepare` that may rewrite sources, their times differ in each run, so no cache of a tool would hit.
+  // The files that `--prepare` writes get the same times in each run, which would hide changes from the caches of tools.
   const mayTrustTimes =
     workers.reuse && (!workers.prepare || inputsOfPreparation(workers.prepare.script, request.files) !== null);
   const versions = new ToolVersions(request);

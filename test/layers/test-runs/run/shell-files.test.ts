@@ -296,12 +296,25 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
   ],
   'project/record-times.sh': [
     {
-      name: 'keeps the order of times',
-      files: { 'project/old': '', "project/it's $new": '', 'project/equal': '', 'project/skipped/a': '' },
-      before: `touch -t 199001010000 project/old; touch -t 203701010000 project/it*; touch -r project/it* project/equal`,
-      script: `eval "$(_record_times project 197002 2678400 90062 -name skipped -prune -o)"
-        _touch() { echo "$*"; }; _all`,
-      prints: ["2768461 197002020101.01 project/it's $new project/equal", '2768460 197002020101.00 project/old'],
+      name: 'keeps the times of sources, and the order of later ones',
+      files: Object.fromEntries(
+        ['ancient', 'source', 'first', "it's $new", 'equal', 'skipped/a'].map((name) => [`project/${name}`, '']),
+      ),
+      before: `cd project; export TZ=UTC0; touch -t 198501010000 ancient; touch -t 199502030405.08 source
+        touch -t 203701010000 it* equal`,
+      script: `eval "$(_record_times . -name skipped -prune -o)"; _touch() { echo "$*"; }; _all`,
+      prints: [
+        '791784308 199502030405.08 ./source',
+        '946684800 200001010000.00 ./first',
+        "946684801 200001010000.01 ./equal ./it's $new",
+      ],
+    },
+    {
+      name: 'fails if it cannot sort',
+      before: 'sort() { false; }',
+      script: '_record_times .',
+      prints: [],
+      exitCode: 1,
     },
   ],
   'project/set-times.sh': Object.entries({ with: '', without: 'command() { false; }' }).map(([how, hidePerl]) => ({

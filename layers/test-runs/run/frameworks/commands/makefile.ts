@@ -32,6 +32,7 @@ export function recipeOf(args: readonly string[], folder: string, variables: rea
   const replaced = Array.from(text.matchAll(/(\w+) *\?=/g), ([, name = '']) => name).filter((name) =>
     variables.includes(name),
   );
+  // `expand` counts a line with only a name as a further definition.
   const definitions = [text, ...args, ...replaced].join('\n');
   // make brings a Makefile up to date before any other target.
   const mayBeMade = (name: string): boolean => name === target || MAKEFILES.includes(name) || /^\$[^./]*$/.test(name);

@@ -55,7 +55,7 @@ export function detectNox(request: FrameworkRequest): Framework | null {
   });
 }
 
-/** Returns the text of the noxfile, and of the project's modules that it imports directly or indirectly. */
+/** Returns the text of the noxfile, and of the modules that it imports directly or indirectly and that use nox. */
 function textWithImports(folder: string): string {
   const files = new Set(['noxfile.py']);
   // The loop also visits the files that it adds.
@@ -64,11 +64,15 @@ function textWithImports(folder: string): string {
       const [, dots = '', module = ''] = /^(\.*)(.*)$/.exec(from) ?? [];
       const base = dots === '' ? '' : join(file, ...Array.from(dots, () => '..'));
       const imported = [module, ...(names.match(/[\w.]+/g) ?? []).map((name) => `${module}.${name}`)];
-      for (const path of imported.map((name) => join(base, ...name.split('.'))))
+      // Python also runs the packages above a module.
+      const withPackages = (name: string): string[] =>
+        name.split('.').map((_, at, all) => join(base, ...all.slice(0, at + 1)));
+      for (const path of imported.flatMap(withPackages))
         for (const one of [`${path}.py`, join(path, '__init__.py')]) if (existsSync(join(folder, one))) files.add(one);
     }
   }
-  return textOfFiles(folder, [...files]);
+  const texts = Array.from(files, (file) => textOfFiles(folder, [file]));
+  return texts.filter((text, at) => at === 0 || /\bnox\b/.test(text)).join('\n');
 }
 
 /**
