@@ -32,11 +32,3 @@ export function newId(): string {
   } else counter += 1;
   return v7({ random, msecs, seq: counter });
 }
-
-/**
- * Returns a new UUID of version 7 whose order is that of the log, whatever the clocks of the members say.
- * @param clock the time of the log after the entry with this index
- */
-export function idInLogOrder(clock: number, index: number): string {
-  return v7({ msecs: clock, seq: index % (COUNTER_MAX + 1) });
-}

@@ -1,4 +1,4 @@
-import { idInLogOrder, newId } from '../../../node/platform/new-id.ts';
+import { newId } from '../../../node/platform/new-id.ts';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import type { JobView } from '../../../src/api/views/views.ts';
 import { assert, Rejection } from '../../../src/base/errors.ts';
@@ -198,7 +198,6 @@ export class EventIntake {
     head: RepositoryHead | undefined,
   ): EventStep {
     const { position, trust } = seen;
-    const { replica } = this.#context;
     const { project, url, clusterUrl, settings } = repository;
     const others = trust === 'fork' ? [repository] : this.#tables.repositories.by.project.of(project).from();
     const isOfPush = isOfForge(event) && parseRef(event.ref).kind !== 'pullRequest';
@@ -228,7 +227,7 @@ export class EventIntake {
       kind: 'prepare',
       position,
       trust,
-      job: idInLogOrder(replica.state.cluster?.clock ?? 0, replica.applier.applied) as JobId,
+      job: newId() as JobId,
       spec: preparationSpec(repository, preparation),
     };
   }

@@ -63,7 +63,9 @@ async function forward(
   path: Parameters<ForgeClient['forwardFetch']>[0],
   body?: Buffer,
 ): Promise<RouteAnswer<never>> {
-  const repository = await core.state.read('stale', (state) => findReadable(state, request.identity, request.params));
+  const { repository, isOwn } = await core.state.read('stale', (state) =>
+    findReadable(state, request.identity, request.params),
+  );
   const headers = Object.fromEntries(
     FORWARDED.flatMap((name) => (name in request.headers ? [[name, String(request.headers[name])] as const] : [])),
   );
@@ -82,7 +84,10 @@ async function forward(
       pieces: answer.body(LIMITS.forgeFetchBytes),
     };
   } catch (error) {
-    throw error instanceof OutsideFailure ? new Fault('peerUnreachable', describeFailure(error)) : error;
+    if (!(error instanceof OutsideFailure)) throw error;
+    // The job waits for its own repository, whose token may be replaced, but not for another one that is gone.
+    if (error.status === 404 && !isOwn) throw new Rejection('notFound', describeFailure(error));
+    throw new Fault('peerUnreachable', describeFailure(error));
   }
 }
 
@@ -95,7 +100,7 @@ function findReadable(
   state: ClusterState,
   { principal }: Identity,
   { event: id, owner, name }: Request['params'],
-): Repository {
+): { readonly repository: Repository; readonly isOwn: boolean } {
   const { repositoryEvents, repositories } = state.of(GitlabTables);
   const event = repositoryEvents.get(id);
   if (event?.stage.kind !== 'preparing' || principal.job === undefined || principal.job.id !== event.job)
@@ -105,6 +110,6 @@ function findReadable(
     .of(event.project)
     .from()
     .find((one) => nameOfRepository(one) === `${owner}/${name}` && (!isFork || one.id === event.repository));
-  if (found !== undefined) return found;
+  if (found !== undefined) return { repository: found, isOwn: found.id === event.repository };
   throw new Rejection('forbidden', `${owner}/${name} is not a connected repository of the project`);
 }

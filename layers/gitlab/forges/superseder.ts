@@ -56,7 +56,9 @@ export class Superseder {
     return pipelines.by.status
       .of('running')
       .from()
-      .filter((other) => other.createdAt < newer.createdAt && other.epoch === 0 && refOf(other) === refOf(newer))
+      .filter(
+        (other) => (other.sequence ?? 0) < (newer.sequence ?? 0) && other.epoch === 0 && refOf(other) === refOf(newer),
+      )
       .toArray();
   }
 }

@@ -263,6 +263,9 @@ export const advanceRepositoryEvent = defineLogCommand({
           abandonEvent(changes, waiting, step.stage.reason);
           endApprovalOfBranch(changes, head);
         }
+        // A delivery for a change that is already known may come from a forge that was restored with older statuses.
+        if (step.stage.kind === 'ignored' && waiting?.stage.kind === 'started' && waiting.isReported)
+          putEvent(changes, waiting);
         endEvent(changes, repository, { ...event, ref }, step.stage);
         return DONE;
       case 'awaitApproval':
@@ -298,16 +301,18 @@ function acceptEvent(
   const { position } = step;
   const { repositoryHeads } = changes.state.of(GitlabTables);
   const { commit } = position;
-  const before = baseOfPush(received, repositoryHeads.get(headKey(received)), waiting, position);
-  const event = { ...received, commit, ...(before !== undefined && { before }) };
+  const known = repositoryHeads.get(headKey(received));
+  const before = baseOfPush(received, known, waiting, position);
+  const sequence = Math.max(changes.now.at, (known?.sequence ?? 0) + 1);
+  const event = { ...received, commit, sequence, ...(before !== undefined && { before }) };
   if (isOfForge(event)) {
     const head = { ...position, repository: repository.id, project: event.project, ref: event.ref, event: event.id };
     const full = refuseMoreRefs(changes.state, repository, repositoryHeads.has(headKey(head)) ? 0 : 1);
     if (full !== null) return failEvent(changes, repository, event, full);
     const isDoubted = step.kind === 'awaitApproval' && step.isDoubted;
-    changes.put(repositoryHeads, headKey(head), { ...head, ...(isDoubted && { isDoubted }) });
+    changes.put(repositoryHeads, headKey(head), { ...head, sequence, ...(isDoubted && { isDoubted }) });
     abandonEvent(changes, waiting, `the ${describeRef(event.ref)} has moved on to ${event.commit.slice(0, 8)}`);
-  }
+  } else if (known !== undefined) changes.put(repositoryHeads, headKey(known), { ...known, sequence });
   if (step.kind === 'awaitApproval') {
     putEvent(changes, { ...event, stage: { kind: 'needsApproval' } });
     return DONE;

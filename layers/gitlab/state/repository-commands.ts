@@ -102,6 +102,7 @@ export const connectRepository = defineLogCommand({
     changes.put(repositories, given.id, { ...given, ...fresh, ...ofRefs });
     if (known === undefined) return DONE;
     takeOverWork(changes, known, fresh.owner);
+    reportHeadsAgain(changes, known);
     if (canonicalJson(known.settings) !== canonicalJson(given.settings)) prepareAgain(changes, known, fresh.owner);
     return { ok: true, existed: true };
   },
@@ -118,6 +119,15 @@ function takeOverWork(changes: ChangeSet, { id, owner: earlier }: Repository, ow
     const pipeline = stage.kind === 'started' ? pipelines.get(stage.pipeline) : undefined;
     if (pipeline?.owner.token === earlier.token && !isFinished(pipeline))
       putPipeline(changes, { ...wokenPipeline(pipeline), owner });
+  }
+}
+
+/** Makes the leader check the statuses of all refs that have a pipeline, which a restored forge may have lost. */
+function reportHeadsAgain(changes: ChangeSet, { id }: Repository): void {
+  const { repositoryEvents, repositoryHeads } = changes.state.of(GitlabTables);
+  for (const head of repositoryHeads.by.repository.of(id).from()) {
+    const event = repositoryEvents.get(head.event ?? '');
+    if (event?.stage.kind === 'started' && event.isReported) putEvent(changes, event);
   }
 }
 

@@ -45,6 +45,10 @@ const PIPELINE_INDEXES = {
 /** Orders events by their arrival. Their ids come from several machines and from clients. */
 const BY_ARRIVAL = (a: RepositoryEvent, b: RepositoryEvent): number => a.createdAt - b.createdAt;
 
+/** An event can be accepted after a later one, if the forge has failed for it. */
+const BY_ACCEPTANCE = (a: RepositoryEvent, b: RepositoryEvent): number =>
+  (a.sequence ?? a.createdAt) - (b.sequence ?? b.createdAt);
+
 function eventsWhere(condition: (event: RepositoryEvent) => boolean): IndexRules<RepositoryEvent>[string] {
   return { termOf: (event) => (condition(event) ? event.repository : null), compare: BY_ARRIVAL };
 }
@@ -56,7 +60,7 @@ const EVENT_INDEXES = {
   past: eventsWhere(isPast),
   unreported: eventsWhere(({ isReported }) => !isReported),
   /** The events that count for the statuses of a commit. */
-  commit: { termOf: (event) => (hasStatus(event) ? commitKey(event) : null), compare: BY_ARRIVAL },
+  commit: { termOf: (event) => (hasStatus(event) ? commitKey(event) : null), compare: BY_ACCEPTANCE },
 } satisfies IndexRules<RepositoryEvent>;
 
 /** How long the last deployment of an environment is kept. */

@@ -120,6 +120,8 @@ export interface PipelineView {
   readonly localChanges?: true;
   /** The id of the event of a connected repository that has started it. */
   readonly event?: string;
+  /** Rises with each event of the same ref, in the order in which the cluster has read the ref. */
+  readonly sequence?: number;
   /** The digest of the blob that contains the plan of the pipeline. */
   readonly record: string;
   readonly commit: string | null;

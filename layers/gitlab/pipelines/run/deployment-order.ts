@@ -123,9 +123,8 @@ export class DeploymentOrder {
   }
 }
 
-/** The ids of the jobs that prepare events are in the order in which the cluster has read the ref. */
 function isNewerThan(one: PipelineView, other: PipelineView): boolean {
-  return (one.job ?? '') > (other.job ?? '');
+  return (one.sequence ?? 0) > (other.sequence ?? 0);
 }
 
 function canRunAfter(older: JobView, newer: JobView): boolean {

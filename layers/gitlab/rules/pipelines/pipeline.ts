@@ -53,6 +53,8 @@ export interface Pipeline extends PipelineSummary, PipelineSubject {
   readonly localChanges?: true;
   /** The id of the event of a connected repository that has started it. */
   readonly event?: string;
+  /** The `sequence` of that event. */
+  readonly sequence?: number;
   /** The digest of the blob with its plan. */
   readonly record: string;
   /** The root digests of the trees that the jobs get, if the client has named them. */

@@ -64,3 +64,21 @@ it('remembers the changes of a failed push after its event is gone', () => {
   push('next', 3);
   expect(repositoryEvents.get('next')?.before).toBe(commitId(1));
 });
+
+it('orders the events of a commit by their acceptance', () => {
+  const { replica, repositoryEvents, repositoryHeads } = connected();
+  for (const event of ['first', 'second']) replica.system({ ...REPOSITORY_COMMANDS.receiveRepositoryEvent, event });
+  for (const event of ['second', 'first']) {
+    const previous = repositoryHeads.get('app refs/heads/main')?.event ?? null;
+    const step = { kind: 'awaitApproval', position: { commit: commitId(1) }, isDoubted: false } as const;
+    replica.system({
+      kind: 'advanceRepositoryEvent',
+      event,
+      index: repositoryEvents.get(event)!.index,
+      previous,
+      step,
+    });
+  }
+  const ofCommit = repositoryEvents.by.commit.of(`app ${commitId(1)}`).from();
+  expect(Array.from(ofCommit, ({ id }) => id)).toEqual(['second', 'first']);
+});
