@@ -3,7 +3,6 @@ import { readFileSync } from 'node:fs';
 import { shellCode } from '../../../../src/base/shell-code.ts';
 import { quote } from '../../../../src/base/text.ts';
 import type { WorkerSettings } from '../settings/settings.ts';
-import { foldersNamed, SHARED_NAMES, UNLISTED_NAMES } from '../workers/listing.ts';
 import { longestFirst } from './copied-folders.ts';
 import { OUTSIDE, PROJECT, type ProjectFiles } from './project-files.ts';
 
@@ -89,9 +88,9 @@ export function timesScript(
 /**
  * Returns a shell script that replaces the result of `timesScript` with one for the files as they are now, so that
  * workers see the order in which a preparation has written them. It runs in the work folder.
+ * @param untimed a condition for `find` that selects the folders to leave out
  */
-export function recordingTimes(): string {
-  const untimed = foldersNamed([...SHARED_NAMES, ...UNLISTED_NAMES, '.git']);
+export function recordingTimes(untimed: string): string {
   const record = `_record_times ${PROJECT} ${untimed} -prune -o && printf '%s\\n' ${quote(SET_TIMES)}`;
   const failure = `{ echo 'quorate: the times of the prepared files could not be recorded'; false; }`;
   return `${RECORD_TIMES}\nrm -f ${TIMES_SCRIPT_FILE} && { ${record}; } >${TIMES_SCRIPT_FILE} || ${failure}`;

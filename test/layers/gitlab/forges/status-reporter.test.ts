@@ -56,7 +56,8 @@ function leader() {
     },
     /** Makes the event of a pull request that has no jobs, and whose branch the cluster has not seen. */
     openRequest(source: string | null) {
-      const [event, commit] = ['request', commitId(9)];
+      const event = 'request';
+      const commit = commitId(9);
       const advance = (previous: string | null, step: object) => {
         const { index } = repositoryEvents.get(event)!;
         replica.system({ kind: 'advanceRepositoryEvent', event, index, previous, step } as never);
