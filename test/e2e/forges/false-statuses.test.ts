@@ -492,7 +492,7 @@ describe(
     });
 
     it('gives a job that is played later the present variables of its project', async () => {
-      const deploy = { script: 'test "$HOST $OLD $SECRET" = "new  "', rules: [{ when: 'manual' }] };
+      const deploy = { script: 'test "$HOST $OLD $SECRET $GIT_TOKEN" = "new   added"', rules: [{ when: 'manual' }] };
       const repo = await connectNew(cluster(), gitea, 'changed', { deploy });
       const change = (changes: object) => repo.client.pipelines.changeSettings({ project: 'changed', ...changes });
       await change({
@@ -508,6 +508,7 @@ describe(
       await change({
         setVariables: [
           { key: 'HOST', value: 'new' },
+          { key: 'GIT_TOKEN', value: 'added' },
           { key: 'SECRET', value: 'a-private-value', private: true, protected: true },
         ],
       });

@@ -43,6 +43,8 @@ export interface ActivePipeline {
 
 type Due<Job extends PlannedJob> = PipelineJobStart<Job> & Pick<PipelineJobState, 'generation'>;
 
+/** Matches the variables that decide which sources a job gets. */
+const SETTING_OF_SOURCES = /^GIT_(?:STRATEGY|DEPTH|CHECKOUT|LFS_SKIP_SMUDGE|SUBMODULE_\w+|\w+_FLAGS)$/;
 const NO_RUNNER_ADVICE = 'see --no-images and --wait-for-runners';
 
 /** Submits the jobs of a run. Submitting is idempotent. */
@@ -131,7 +133,7 @@ export class JobStarter {
         (isProtected || !variable.protected) && !(isOfFork && variable.private) && !describesEvent(variable),
     );
     // The sources were uploaded for the settings of git at the start.
-    const isOfGit = ({ key }: CiVariable): boolean => key.startsWith('GIT_');
+    const isOfGit = ({ key }: CiVariable): boolean => SETTING_OF_SOURCES.test(key);
     return [...present.filter((variable) => !isOfGit(variable)), ...project.filter(isOfGit)];
   }
 
