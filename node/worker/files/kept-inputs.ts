@@ -22,12 +22,17 @@ export type LoanPlan = Pick<LoanTerms, 'borrowers' | 'owner'>;
  * @param jobUser the user as which this machine runs plain processes, or null for that of this process
  */
 export function planLoan(
-  { spec, plan }: Pick<Job, 'spec' | 'plan'>,
+  { spec, plan, trust }: Pick<Job, 'spec' | 'plan' | 'trust'>,
   isolation: Isolation,
   jobUser: string | null,
 ): LoanPlan | null {
   if (spec.inputs === undefined || isolation === 'process' || isPrivileged(spec)) return null;
-  const borrowers = JSON.stringify([plan.project, isOfProtectedRef(spec), isolation]);
+  const borrowers = JSON.stringify([
+    plan.project,
+    isOfProtectedRef(spec),
+    isolation,
+    ...(trust === 'fork' ? [trust] : []),
+  ]);
   if (isolation === 'image') return jobUser === null ? { borrowers, owner: null } : null;
   try {
     return { borrowers, owner: findSandboxAccount(jobUser) };
