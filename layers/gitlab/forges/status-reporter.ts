@@ -98,19 +98,25 @@ export class StatusReporter {
 
   #factsOf(commit: string): readonly EventFacts[] {
     const { repositoryEvents, repositoryHeads, pipelines } = this.#tables;
-    const events = repositoryEvents.by.commit.of(commitKey({ repository: this.#id, commit })).from();
+    const events = repositoryEvents.by.commit
+      .of(commitKey({ repository: this.#id, commit }))
+      .from()
+      .toArray();
     const hasUntestedRef = findUntestedRefs(this.#context.replica.state, this.#id).some(
       (head) => head.commit === commit,
     );
     const headOf = (ref: string): RepositoryHead | undefined =>
       repositoryHeads.get(headKey({ repository: this.#id, ref }));
-    return Array.from(events, (event) => {
+    // A branch without a head is deleted if it has had an event.
+    const hasReached = (ref: string): boolean =>
+      headOf(ref) === undefined ? events.some((event) => event.ref === ref) : headOf(ref)?.commit === commit;
+    return events.map((event) => {
       const head = headOf(event.ref ?? '');
       const isCurrent = head?.commit === commit;
       const isBehind = ({ branches, commit: known }: RepositoryHead): boolean =>
         known !== commit && typeof branches?.source === 'string' && `refs/heads/${branches.source}` === event.ref;
       const sourceRef = head?.branches?.source ? `refs/heads/${head.branches.source}` : undefined;
-      const isSourceBehind = sourceRef !== undefined && headOf(sourceRef)?.commit !== commit;
+      const isSourceBehind = sourceRef !== undefined && !hasReached(sourceRef);
       const isAnyBehind = (): boolean =>
         isSourceBehind || repositoryHeads.by.pullRequests.of(this.#id).from().some(isBehind);
       return {

@@ -63,6 +63,7 @@ import { noteResult, subjectOfPipeline } from './alerts.ts';
 import { GitlabTables } from './tables.ts';
 import {
   abandonEvent,
+  checkStatusesAgain,
   findEvent,
   isSourceOfRequest,
   pipelinesOfProtectedRefs,
@@ -264,8 +265,7 @@ export const advanceRepositoryEvent = defineLogCommand({
           endApprovalOfBranch(changes, head);
         }
         // A delivery for a change that is already known may come from a forge that was restored with older statuses.
-        if (step.stage.kind === 'ignored' && waiting?.stage.kind === 'started' && waiting.isReported)
-          putEvent(changes, waiting);
+        if (step.stage.kind === 'ignored' && !step.isRefGone) checkStatusesAgain(changes, waiting);
         endEvent(changes, repository, { ...event, ref }, step.stage);
         return DONE;
       case 'awaitApproval':
@@ -287,7 +287,11 @@ function endApprovalOfBranch(changes: ChangeSet, { repository, branches }: Repos
   if (head === undefined || head.isDoubted || event?.stage.kind !== 'needsApproval') return;
   if (isSourceOfRequest(changes.state, branch)) return;
   // The next request then asks for an approval again.
-  changes.put(repositoryHeads, headKey(head), { ...head, event: null });
+  changes.put(repositoryHeads, headKey(head), {
+    ...head,
+    event: null,
+    ...(event.before && { untestedSince: event.before }),
+  });
   abandonEvent(changes, event, 'its pull request was closed before an approval');
 }
 
@@ -363,10 +367,6 @@ function endEvent(
   putEvent(changes, { ...event, stage });
   const ref = parseRef(event.ref);
   if (stage.kind !== 'failed' || ref.kind === 'pullRequest') return;
-  const { repositoryHeads } = changes.state.of(GitlabTables);
-  const head = repositoryHeads.get(headKey(event));
-  if (head?.event === event.id)
-    changes.put(repositoryHeads, headKey(head), { ...head, untestedSince: event.before ?? null });
   const name = nameOfRepository(repository);
   noteResult(changes, {
     project: event.project,

@@ -42,7 +42,7 @@ import {
 import { isOfForge, type RepositoryEvent } from '../rules/forges/repository-event.ts';
 import { isFinished, wokenPipeline } from '../rules/pipelines/pipeline.ts';
 import { putPipeline } from './pipelines.ts';
-import { pipelinesOfProtectedRefs, putEvent, withdrawTrust } from './repository-events.ts';
+import { checkStatusesAgain, pipelinesOfProtectedRefs, putEvent, withdrawTrust } from './repository-events.ts';
 import { OWNER_ENDED } from './repository-problem.ts';
 import { allowHost } from './settings-commands.ts';
 import { GitlabTables } from './tables.ts';
@@ -87,7 +87,7 @@ export const connectRepository = defineLogCommand({
   audit: ({ url }) => ({ action: 'connectRepository', kind: 'repository', objects: [url], chain: 'secrets' }),
   apply(changes, { kind: _, host, ...given }, caller) {
     const { state } = changes;
-    const { repositories } = state.of(GitlabTables);
+    const { repositories, repositoryEvents, repositoryHeads } = state.of(GitlabTables);
     const known = repositories.get(given.id);
     const refusal =
       refuseLoginAsOwner(state, caller) ??
@@ -102,7 +102,8 @@ export const connectRepository = defineLogCommand({
     changes.put(repositories, given.id, { ...given, ...fresh, ...ofRefs });
     if (known === undefined) return DONE;
     takeOverWork(changes, known, fresh.owner);
-    reportHeadsAgain(changes, known);
+    for (const { event } of repositoryHeads.by.repository.of(known.id).from().toArray())
+      checkStatusesAgain(changes, repositoryEvents.get(event ?? ''));
     if (canonicalJson(known.settings) !== canonicalJson(given.settings)) prepareAgain(changes, known, fresh.owner);
     return { ok: true, existed: true };
   },
@@ -119,15 +120,6 @@ function takeOverWork(changes: ChangeSet, { id, owner: earlier }: Repository, ow
     const pipeline = stage.kind === 'started' ? pipelines.get(stage.pipeline) : undefined;
     if (pipeline?.owner.token === earlier.token && !isFinished(pipeline))
       putPipeline(changes, { ...wokenPipeline(pipeline), owner });
-  }
-}
-
-/** Makes the leader check the statuses of all refs that have a pipeline, which a restored forge may have lost. */
-function reportHeadsAgain(changes: ChangeSet, { id }: Repository): void {
-  const { repositoryEvents, repositoryHeads } = changes.state.of(GitlabTables);
-  for (const head of repositoryHeads.by.repository.of(id).from()) {
-    const event = repositoryEvents.get(head.event ?? '');
-    if (event?.stage.kind === 'started' && event.isReported) putEvent(changes, event);
   }
 }
 

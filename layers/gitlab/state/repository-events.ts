@@ -20,6 +20,9 @@ export function putEvent(changes: ChangeSet, event: Omit<RepositoryEvent, 'index
   const { repositoryEvents, repositoryHeads } = changes.state.of(GitlabTables);
   changes.put(repositoryEvents, event.id, { ...event, isReported: !hasStatus(event), index: changes.now.index });
   if (!isPast(event)) return;
+  const head = repositoryHeads.get(headKey({ ...event, ref: event.ref ?? '' }));
+  if (head?.event === event.id && (event.stage.kind === 'failed' || event.stage.kind === 'superseded'))
+    changes.put(repositoryHeads, headKey(head), { ...head, untestedSince: event.before ?? null });
   const past = repositoryEvents.by.past.of(event.repository);
   if (past.size <= LIMITS.repositoryEvents) return;
   // The oldest event without a pipeline gives way. One whose status is not yet posted does so only as a last resort, and
@@ -130,6 +133,11 @@ export function abandonEvent(changes: ChangeSet, event: RepositoryEvent | undefi
 export function reportAgain(changes: ChangeSet, { event: id }: Pick<Pipeline, 'event'>): void {
   const event = id === undefined ? undefined : changes.state.of(GitlabTables).repositoryEvents.get(id);
   if (event !== undefined && hasStatus(event)) putEvent(changes, event);
+}
+
+/** Makes the leader read the statuses of an event again, which a restored forge may have lost. */
+export function checkStatusesAgain(changes: ChangeSet, event: RepositoryEvent | undefined): void {
+  if (event?.isReported && hasStatus(event)) putEvent(changes, event);
 }
 
 /** Removes the event of a pipeline that is removed, unless the forge still has to learn that it has no result. */

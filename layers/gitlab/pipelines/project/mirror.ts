@@ -138,6 +138,10 @@ function commitIsRefused(error: unknown): boolean {
   return error instanceof Rejection && /not our ref|unadvertised object/.test(error.message);
 }
 
+function repositoryIsGone(error: unknown): boolean {
+  return error instanceof Rejection && /repository '.*' not found/.test(error.message);
+}
+
 /** Fetches the submodules into the folders in which git keeps them. */
 async function fetchSubmodules(parent: Source, readable: readonly string[]): Promise<readonly string[]> {
   const snapshot = await GitSnapshot.ofCommit(parent.folder, parent.commit);
@@ -163,7 +167,7 @@ async function fetchSubmodules(parent: Source, readable: readonly string[]): Pro
     } catch (error) {
       if (connected !== undefined && namesServerError(errorMessage(error)))
         throw new ForgeUnreachable(errorMessage(error));
-      if (connected !== undefined) await expectReachable(parent.folder, connected);
+      if (connected !== undefined && !repositoryIsGone(error)) await expectReachable(parent.folder, connected);
       await rm(source.folder, { recursive: true, force: true });
       const advice = connected === undefined ? '; if it is private, connect its repository too' : '';
       problems.push(`the submodule ${path} could not be fetched${advice}: ${errorMessage(error)}`);

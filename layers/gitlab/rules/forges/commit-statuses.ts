@@ -186,13 +186,18 @@ function withForgottenFailure(wanted: readonly WantedStatus[], shown: readonly S
 
 /** An event without jobs does not replace a pipeline that has not passed. */
 function latestOfEachRef(all: readonly EventFacts[]): readonly EventFacts[] {
-  const latest = new Map<string | null, EventFacts>();
-  for (const facts of all) {
-    const earlier = latest.get(facts.event.ref)?.pipeline;
-    const isEarlierKept = facts.event.stage.kind === 'noJobs' && earlier !== undefined && earlier.status !== 'success';
-    if (!isEarlierKept) latest.set(facts.event.ref, facts);
-  }
-  return [...latest.values()];
+  return Array.from(Map.groupBy(all, ({ event }) => event.ref).values()).flatMap((ofRef) => {
+    const tested = ofRef.findLast((facts) => facts.pipeline !== undefined && hasJobs(facts));
+    const isKept = tested !== undefined && tested.pipeline?.status !== 'success' && !ofRef.slice(-1).some(hasJobs);
+    return isKept ? [tested] : ofRef.slice(-1);
+  });
+}
+
+/** Returns false if it is known that no job has run for an event. */
+function hasJobs({ event, pipeline }: EventFacts): boolean {
+  return pipeline === undefined
+    ? event.stage.kind !== 'noJobs'
+    : verdictOfPipeline(pipeline).weight !== WEIGHTS.withoutJobs;
 }
 
 /** Returns whether an event that has not tested the commit, or whose ref is gone, leaves the result to the others. */
@@ -216,7 +221,6 @@ function isExcused(facts: EventFacts, all: readonly EventFacts[]): boolean {
 
 /** Whether a success must not count, because it would make the open pull request of another ref look tested. */
 function hidesUntestedRequest(facts: EventFacts, all: readonly EventFacts[], now: Timestamp): boolean {
-  const hasJobs = (one: EventFacts): boolean => verdictOf(one, now).weight !== WEIGHTS.withoutJobs;
   const isUntested = (request: EventFacts): boolean =>
     !hasJobs(request) && !all.some((other) => other.event.ref === request.sourceRef && hasJobs(other));
   if (verdictOf(facts, now).state !== 'success') return false;

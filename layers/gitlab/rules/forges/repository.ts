@@ -83,7 +83,7 @@ export interface RepositoryHead extends RefPosition {
   readonly sequence?: number;
   /** Set while a protected ref waits for approval because nobody is known to have pushed this commit to it. */
   readonly isDoubted?: true;
-  /** Set if its event has failed: the commit since which changes are untested, or null if all are. It outlasts the event. */
+  /** Set if its event has ended untested: the commit since which changes are untested, or null if all are. It outlasts the event. */
   readonly untestedSince?: string | null;
 }
 

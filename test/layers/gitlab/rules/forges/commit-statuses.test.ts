@@ -64,6 +64,16 @@ describe('the status of a commit', () => {
       [ran(BRANCH, 'success'), ran(REQUEST, 'failed'), withoutJobs(REQUEST)],
       'failure',
     ],
+    [
+      'the same after a superseded event, and with only manual jobs',
+      [
+        ran(BRANCH, 'success'),
+        ran(REQUEST, 'failed'),
+        ended(REQUEST, { kind: 'superseded', reason: 'x' }),
+        ran(REQUEST, 'success', { counts: { manual: 1 } }),
+      ],
+      'failure',
+    ],
     ['the same while it waits', [ran(BRANCH, 'success'), ran(REQUEST, 'manual'), withoutJobs(REQUEST)], 'pending'],
     ['a pull request without any job', [withoutJobs(BRANCH), withoutJobs(REQUEST)], 'error'],
     ['a pipeline of manual jobs', [ran(REQUEST, 'success', { counts: { manual: 1 } })], 'error'],
