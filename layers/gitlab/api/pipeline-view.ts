@@ -27,8 +27,7 @@ export const pipelineView = z
       .describe('The path of the repository, as in `CI_PROJECT_PATH`. Absent below cluster level 6.'),
     localChanges: z.literal(true).optional().describe('Set if it runs on files or commits that were not pushed.'),
     event: z.string().optional().describe('The id of the event of a connected repository that has started it.'),
-    sequence: z
-      .number()
+    sequence: count
       .optional()
       .describe('Rises with each event of the same ref, in the order in which the cluster has read the ref.'),
     record: z.string().describe('The digest of the blob that contains the plan of the pipeline.'),

@@ -172,7 +172,8 @@ function addEvent(changes: ChangeSet, id: string, event: NewEvent): CommandResul
   const limit = { name: 'repositoryBacklog', value: LIMITS.repositoryBacklog };
   if (event.stage.kind === 'received' && repositoryEvents.by.received.of(id).size >= limit.value)
     return refuseOver('tooManyRequests', limit, `${limit.value} events of the repository wait (${limit.name})`);
-  putEvent(changes, { ...event, repository: id, project: repository.project, createdAt: changes.now.at });
+  const { at: createdAt, index: sequence } = changes.now;
+  putEvent(changes, { ...event, repository: id, project: repository.project, createdAt, sequence });
   return DONE;
 }
 
@@ -305,18 +306,16 @@ function acceptEvent(
   const { position } = step;
   const { repositoryHeads } = changes.state.of(GitlabTables);
   const { commit } = position;
-  const known = repositoryHeads.get(headKey(received));
-  const before = baseOfPush(received, known, waiting, position);
-  const sequence = Math.max(changes.now.at, (known?.sequence ?? 0) + 1);
-  const event = { ...received, commit, sequence, ...(before !== undefined && { before }) };
+  const before = baseOfPush(received, repositoryHeads.get(headKey(received)), waiting, position);
+  const event = { ...received, commit, sequence: changes.now.index, ...(before !== undefined && { before }) };
   if (isOfForge(event)) {
     const head = { ...position, repository: repository.id, project: event.project, ref: event.ref, event: event.id };
     const full = refuseMoreRefs(changes.state, repository, repositoryHeads.has(headKey(head)) ? 0 : 1);
     if (full !== null) return failEvent(changes, repository, event, full);
     const isDoubted = step.kind === 'awaitApproval' && step.isDoubted;
-    changes.put(repositoryHeads, headKey(head), { ...head, sequence, ...(isDoubted && { isDoubted }) });
+    changes.put(repositoryHeads, headKey(head), { ...head, ...(isDoubted && { isDoubted }) });
     abandonEvent(changes, waiting, `the ${describeRef(event.ref)} has moved on to ${event.commit.slice(0, 8)}`);
-  } else if (known !== undefined) changes.put(repositoryHeads, headKey(known), { ...known, sequence });
+  }
   if (step.kind === 'awaitApproval') {
     putEvent(changes, { ...event, stage: { kind: 'needsApproval' } });
     return DONE;

@@ -156,7 +156,7 @@ export const createPipeline = defineLogCommand({
       ...(repository && { repository }),
       ...(localChanges && { localChanges }),
       ...(event && { event }),
-      ...(ofEvent?.event.sequence !== undefined && { sequence: ofEvent.event.sequence }),
+      ...(ofEvent && { sequence: ofEvent.event.sequence }),
     };
     const created = { createdBy: caller.id, owner, createdAt: now.at, ...assignNumber(changes, project) };
     // A content name has protected the plan since its upload. From now on the pipeline protects it.

@@ -46,8 +46,7 @@ const PIPELINE_INDEXES = {
 const BY_ARRIVAL = (a: RepositoryEvent, b: RepositoryEvent): number => a.createdAt - b.createdAt;
 
 /** An event can be accepted after a later one, if the forge has failed for it. */
-const BY_ACCEPTANCE = (a: RepositoryEvent, b: RepositoryEvent): number =>
-  (a.sequence ?? a.createdAt) - (b.sequence ?? b.createdAt);
+const BY_ACCEPTANCE = (a: RepositoryEvent, b: RepositoryEvent): number => a.sequence - b.sequence;
 
 function eventsWhere(condition: (event: RepositoryEvent) => boolean): IndexRules<RepositoryEvent>[string] {
   return { termOf: (event) => (condition(event) ? event.repository : null), compare: BY_ARRIVAL };

@@ -34,8 +34,8 @@ export interface RepositoryEvent {
   readonly commit: string | null;
   /** The result of `baseOfPush` when the event was first accepted. */
   readonly before?: string;
-  /** The `sequence` that the head of its ref got when the event was last accepted. */
-  readonly sequence?: number;
+  /** The log index at which it was last accepted, or else received. Unlike the time, that never goes back. */
+  readonly sequence: number;
   /** The variables of a manual run. */
   readonly variables?: VariableValues;
   /** Who has approved or retried the event. It is the system if the event's ref has lost its protection. */

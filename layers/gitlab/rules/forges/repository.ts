@@ -76,11 +76,6 @@ export interface RepositoryHead extends RefPosition {
   readonly ref: string;
   /** The event that has moved the ref here, or null if there was none or it has been removed. */
   readonly event: string | null;
-  /**
-   * Orders the events of the ref by when they were accepted. It follows the time of the log, so that it rises for a ref
-   * that is created again, but it does not go back with that time.
-   */
-  readonly sequence?: number;
   /** Set while a protected ref waits for approval because nobody is known to have pushed this commit to it. */
   readonly isDoubted?: true;
   /** Set if its event has ended untested: the commit since which changes are untested, or null if all are. It outlasts the event. */
