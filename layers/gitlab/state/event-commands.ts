@@ -356,7 +356,7 @@ function failEvent(
   return DONE;
 }
 
-/** Ends an event. The failure of a branch or tag is reported like that of its pipeline, whose success makes up for it. */
+/** Ends an event. Its failure is reported like that of its pipeline, whose success makes up for it. */
 function endEvent(
   changes: ChangeSet,
   repository: Repository,
@@ -365,14 +365,17 @@ function endEvent(
 ): void {
   putEvent(changes, { ...event, stage });
   const ref = parseRef(event.ref);
-  if (stage.kind !== 'failed' || ref.kind === 'pullRequest') return;
+  const head = changes.state.of(GitlabTables).repositoryHeads.get(headKey(event));
+  const isOfFork = ref.kind === 'pullRequest' && !head?.branches?.source;
+  if (stage.kind !== 'failed' || isOfFork) return;
   const name = nameOfRepository(repository);
+  const ofForge = ref.kind === 'pullRequest' ? 'merge_request_event' : 'push';
   noteResult(changes, {
     project: event.project,
-    subject: subjectOfPipeline({ repository: name, ref: event.ref, source: isOfForge(event) ? 'push' : event.cause }),
+    subject: subjectOfPipeline({ repository: name, ref: event.ref, source: isOfForge(event) ? ofForge : event.cause }),
     hasFailed: true,
     createdAt: changes.now.at,
-    name: `the start of a pipeline for ${name} ${ref.name}`,
+    name: `the start of a pipeline for ${name} ${ref.kind === 'pullRequest' ? `!${ref.number}` : ref.name}`,
     page: pageOfEvent(event),
   });
 }
