@@ -62,17 +62,21 @@ describe('quorate test on three nodes', () => {
     });
   });
 
-  it('gives the files the order of times that a preparation has left', async () => {
+  it('dates the sources that a preparation rewrites after the others, and before all new files', async () => {
     const isNewer = (a: string, b: string) => `[ -n "$(find ${a} -newer ${b})" ]`;
     const { run, project, verdicts } = await shellSuite(
-      { changed: isNewer('source', 'built'), added: isNewer('second', 'first'), kept: isNewer('built', 'kept') },
+      {
+        rewritten: isNewer('source', 'built'),
+        kept: isNewer('built', 'kept'),
+        added: `${isNewer('~/added', 'source')} && ! ${isNewer('second', '~/added')}`,
+      },
       env,
     );
     project.write({ source: '', kept: '', built: '' });
     utimesSync(join(project.path, 'source'), 1, 1);
     utimesSync(join(project.path, 'kept'), 1, 1);
-    await run('--prepare', 'echo >source; touch -t 203001010000 first; touch -t 203001010001 second; exit 0');
-    expect(verdicts()).toEqual({ changed: 'passed', added: 'passed', kept: 'passed' });
+    await run('--prepare', 'echo >source; touch first; touch -t 203701010000 second ~/added; exit 0');
+    expect(verdicts()).toEqual({ rewritten: 'passed', kept: 'passed', added: 'passed' });
   });
 
   it('runs Go with a cache, and sees a change that keeps the size of a file', needs('go'), async () => {

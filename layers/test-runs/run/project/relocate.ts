@@ -14,6 +14,8 @@ export const TIMES_SCRIPT_FILE = `${OUTSIDE}/times`;
 /** The modification time that all input files have in the jobs of a test run. */
 export const INPUT_TIME = Date.UTC(2000, 0, 1);
 const PREPARED_AGE_MS = 100 * 365 * 24 * 60 * 60 * 1000;
+/** The time before `INPUT_TIME` that is left for the sources which `--prepare` rewrites. */
+const REWRITTEN_SECONDS = 24 * 60 * 60;
 const PATHS_PER_COMMAND = 500;
 
 const RELOCATE = shellCode(readFileSync(new URL('./relocate.sh', import.meta.url), 'utf8'));
@@ -72,7 +74,7 @@ export function timesScript(
     .update(new Float64Array(newestFirst.map(({ ms }) => ms)))
     .update(new Float64Array(newestFirst.map(({ ctimeMs }) => ctimeMs)));
   const shiftSeconds = Number.parseInt(state.digest('hex').slice(0, 7), 16);
-  let seconds = INPUT_TIME / 1000 - shiftSeconds;
+  let seconds = INPUT_TIME / 1000 - REWRITTEN_SECONDS - shiftSeconds;
   for (const [at, { path, ms }] of newestFirst.entries()) {
     const isOlder = ms !== newestFirst[at - 1]?.ms;
     if (isOlder) seconds -= 1;
@@ -86,14 +88,14 @@ export function timesScript(
 }
 
 /**
- * Returns a shell script that replaces the result of `timesScript` with one for the files as they are now, so that
- * workers see the order in which a preparation has written them. It runs in the work folder.
- * @param untimed a condition for `find` that selects the folders to leave out
+ * Returns a shell script that replaces the result of `timesScript` after a preparation, so that workers see which
+ * sources it has rewritten. It runs in the work folder.
  */
-export function recordingTimes(untimed: string): string {
-  const record = `_record_times ${PROJECT} ${untimed} -prune -o && printf '%s\\n' ${quote(SET_TIMES)}`;
+export function recordingTimes(): string {
+  const record = `_record_times ${TIMES_SCRIPT_FILE} && printf '%s\\n' ${quote(SET_TIMES)}`;
+  const next = '"$QUORATE_TEST_IN/next-times"';
   const failure = `{ echo 'quorate: the times of the prepared files could not be recorded'; false; }`;
-  return `${RECORD_TIMES}\nrm -f ${TIMES_SCRIPT_FILE} && { ${record}; } >${TIMES_SCRIPT_FILE} || ${failure}`;
+  return `${RECORD_TIMES}\n{ ${record}; } >${next} && mv -f ${next} ${TIMES_SCRIPT_FILE} || ${failure}`;
 }
 
 function literal(text: string): string {

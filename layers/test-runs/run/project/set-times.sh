@@ -1,5 +1,12 @@
 # Runs `_all`, in which `_touch SECONDS DATE PATH...` sets the times of files. Without Perl, each call costs a process.
-if command -v perl >/dev/null; then
+# With the argument `list`, it only prints the paths.
+if [ "${1-}" = list ]; then
+  _touch() {
+    shift 2
+    printf '%s\0' "$@"
+  }
+  _all
+elif command -v perl >/dev/null; then
   _touch() {
     _seconds=$1
     shift 2

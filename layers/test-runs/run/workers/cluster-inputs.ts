@@ -17,7 +17,6 @@ import { dividePreparation, inputsOfPreparation } from '../project/preparation.t
 import { recordingTimes, relocationScript } from '../project/relocate.ts';
 import type { PrepareScript } from '../settings/settings.ts';
 import { PREPARED_OUTPUTS, scriptInJob } from './job-layout.ts';
-import { foldersNamed, SHARED_NAMES, UNLISTED_NAMES } from './listing.ts';
 import { keyOfPreparation, type SiteRequest } from './site-request.ts';
 import { cacheSuffix, submitWithCache, toolCache } from './tool-caches.ts';
 import { StepFailed, WorkerLost } from './workspace.ts';
@@ -78,8 +77,7 @@ async function runPreparation(request: InputsRequest, preparation: PrepareScript
 
 function preparingStep(script: string, files: SiteRequest['files']): TestStep {
   const mayChangeSources = inputsOfPreparation(script, files) === null;
-  const untimed = foldersNamed([...SHARED_NAMES, ...UNLISTED_NAMES, '.git']);
-  const following = [files.afterPreparing, mayChangeSources ? `cd "$_work" || exit\n${recordingTimes(untimed)}` : ''];
+  const following = [files.afterPreparing, mayChangeSources ? `cd "$_work" || exit\n${recordingTimes()}` : ''];
   const steps = following.filter((step) => step !== '').map((step) => `{ ${step}\n} || exit`);
   return { script: steps.length === 0 ? script : [`(eval ${quote(script)}) || exit`, ...steps].join('\n') };
 }

@@ -10,7 +10,7 @@ export const SHARED_NAMES: readonly string[] = ['node_modules', 'site-packages']
 /** These folders are listed without their contents. */
 const OPAQUE_NAMES = [...SHARED_NAMES, '.git'];
 /** These folders are not listed. Their tools notice changed sources, and Gradle's daemon keeps its files open. */
-export const UNLISTED_NAMES: readonly string[] = ['__pycache__', '.gradle'];
+const UNLISTED_NAMES = ['__pycache__', '.gradle'];
 /** The end of a record, and of the whole listing. No path contains it. */
 const END = '//\n';
 const RECORD = /^([\da-f]+) (\d+) ([^/]*)\/\.(?:\/(.+))?$/s;

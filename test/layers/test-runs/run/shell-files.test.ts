@@ -296,23 +296,25 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
   ],
   'project/record-times.sh': [
     {
-      name: 'keeps the times of sources, and the order of later ones',
-      files: Object.fromEntries(
-        ['ancient', 'source', 'first', "it's $new", 'equal', 'skipped/a'].map((name) => [`project/${name}`, '']),
-      ),
-      before: `cd project; export TZ=UTC0; touch -t 198501010000 ancient; touch -t 199502030405.08 source
+      name: 'keeps the times of sources, and the order of rewritten ones',
+      files: {
+        ...Object.fromEntries(['ancient', 'source', 'first', "it's $a", 'equal', 'new'].map((name) => [name, ''])),
+        times: String.raw`printf '%s\0' ancient source first it* equal removed`,
+      },
+      before: `export TZ=UTC0; touch -t 198501010000 ancient; touch -t 199502030405.08 source
         touch -t 203701010000 it* equal`,
-      script: `eval "$(_record_times . -name skipped -prune -o)"; _touch() { echo "$*"; }; _all`,
+      script: `eval "$(_record_times times)"; _touch() { echo "$*"; }; _all`,
       prints: [
-        '791784308 199502030405.08 ./source',
-        '946684800 200001010000.00 ./first',
-        "946684801 200001010000.01 ./equal ./it's $new",
+        '791784308 199502030405.08 source',
+        '946598400 199912310000.00 first',
+        "946598401 199912310000.01 equal it's $a",
       ],
     },
     {
       name: 'fails if it cannot sort',
+      files: { times: '' },
       before: 'sort() { false; }',
-      script: '_record_times .',
+      script: '_record_times times',
       prints: [],
       exitCode: 1,
     },

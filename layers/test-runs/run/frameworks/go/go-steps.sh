@@ -18,7 +18,7 @@ quorate_use_stable_paths() {
 quorate_use_index() {
   case $GODEBUG in
     *goindex=0)
-      TZ=UTC0 touch -t 199912312359.59 "$QUORATE_TEST_IN/time"
+      TZ=UTC0 touch -t 199912302359.59 "$QUORATE_TEST_IN/time"
       [ -n "$(find "$_work/project" "$_work/outside" -name '*.go' -newer "$QUORATE_TEST_IN/time" 2>&1)" ] ||
         GODEBUG=${GODEBUG%goindex=0}
       ;;
