@@ -107,10 +107,9 @@ export class DeploymentOrder {
     const { client, group } = this.#run;
     const { environment, isInherited, requestedAt } = this.#deployment;
     const own = await client.pipelines.get(group.id);
-    const query = { project: own.project, origin: own.origin ?? undefined, limit: LIMITS.listMax };
     const label = [`${ENVIRONMENT_LABELS.name}=${shorten(environment)}`];
     const found: OtherDeployment[] = [];
-    for (const other of (await client.pipelines.list(query)).items) {
+    for await (const other of this.#pipelinesOfRef(own)) {
       const { id, event, commit, status } = other;
       const isNewer = isNewerThan(other, own);
       if (event === undefined || commit === own.commit || (!isNewer && status !== 'running')) continue;
@@ -120,6 +119,15 @@ export class DeploymentOrder {
           found.push({ isNewer, commit, job });
     }
     return found.filter(({ isNewer, job }) => !isNewer || Date.parse(job.submittedAt) > requestedAt);
+  }
+
+  async *#pipelinesOfRef({ project, origin }: PipelineView): AsyncGenerator<PipelineView, void> {
+    const query = { project, origin: origin ?? undefined, limit: LIMITS.listMax };
+    for (let cursor: string | null | undefined; cursor !== null;) {
+      const page = await this.#run.client.pipelines.list({ ...query, cursor });
+      yield* page.items;
+      cursor = page.nextCursor;
+    }
   }
 }
 
