@@ -17,6 +17,7 @@ import { pipelines } from './pipelines.ts';
 import { pushes } from './pushes.ts';
 import { remoteExecution } from './remote-execution.ts';
 import { repair } from './repair.ts';
+import { reuse } from './reuse.ts';
 import { restart } from './restart.ts';
 import { scheduling } from './scheduling.ts';
 import { smallDisks } from './small-disks/small-disks.ts';
@@ -63,6 +64,7 @@ const TABLES: readonly Table[] = [
   repair,
   followers,
   pipelines,
+  reuse,
   pushes,
   consolePages,
   remoteExecution,
