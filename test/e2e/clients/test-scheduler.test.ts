@@ -67,14 +67,14 @@ describe('quorate test on three nodes', () => {
     const { run, project, verdicts } = await shellSuite(
       {
         rewritten: isNewer('source', 'built'),
-        kept: isNewer('built', 'kept'),
+        kept: isNewer('built', 'kept*'),
         added: `${isNewer('~/added', 'source')} && ! ${isNewer('second', '~/added')}`,
       },
       env,
     );
-    project.write({ source: '', kept: '', built: '' });
+    project.write({ source: '', 'kept\nhere': '', built: '' });
     utimesSync(join(project.path, 'source'), 1, 1);
-    utimesSync(join(project.path, 'kept'), 1, 1);
+    utimesSync(join(project.path, 'kept\nhere'), 1, 1);
     await run('--prepare', 'echo >source; touch first; touch -t 203701010000 second ~/added; exit 0');
     expect(verdicts()).toEqual({ rewritten: 'passed', kept: 'passed', added: 'passed' });
   });

@@ -95,7 +95,7 @@ export function recordingTimes(): string {
   const record = `_record_times ${TIMES_SCRIPT_FILE} && printf '%s\\n' ${quote(SET_TIMES)}`;
   const next = '"$QUORATE_TEST_IN/next-times"';
   const failure = `{ echo 'quorate: the times of the prepared files could not be recorded'; false; }`;
-  return `${RECORD_TIMES}\n{ ${record}; } >${next} && mv -f ${next} ${TIMES_SCRIPT_FILE} || ${failure}`;
+  return `${RECORD_TIMES}\n(${record}) >${next} && mv -f ${next} ${TIMES_SCRIPT_FILE} || ${failure}`;
 }
 
 function literal(text: string): string {

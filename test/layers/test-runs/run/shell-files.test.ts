@@ -183,11 +183,11 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
       exitCode: 1,
     },
     {
-      name: 'uses the index only while all sources are old',
+      name: 'uses the index only while all sources have the times of a run',
       files: { 'project/a.go': '', 'outside/b': '' },
       script: `GODEBUG=a,goindex=0; quorate_use_index; echo $GODEBUG
-        touch -t 199001010000 project/a.go; quorate_use_index; echo $GODEBUG`,
-      prints: ['a,goindex=0', 'a,'],
+        for time in 198501010000 199501010000; do touch -t $time project/a.go; quorate_use_index; echo $GODEBUG; done`,
+      prints: ['a,goindex=0', 'a,goindex=0', 'a,'],
     },
     {
       name: 'keeps only the programs of a step that has ended',
@@ -301,10 +301,11 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
         ...Object.fromEntries(['ancient', 'source', 'first', "it's $a", 'equal', 'new'].map((name) => [name, ''])),
         times: String.raw`printf '%s\0' ancient source first it* equal removed`,
       },
-      before: `export TZ=UTC0; touch -t 198501010000 ancient; touch -t 199502030405.08 source
+      before: `export TZ=UTC0; touch -t 196912312300 ancient; touch -t 199502030405.08 source
         touch -t 203701010000 it* equal`,
       script: `eval "$(_record_times times)"; _touch() { echo "$*"; }; _all`,
       prints: [
+        '-3600 196912312300.00 ancient',
         '791784308 199502030405.08 source',
         '946598400 199912310000.00 first',
         "946598401 199912310000.01 equal it's $a",
