@@ -9,7 +9,7 @@ import { OUTSIDE, PROJECT, type ProjectFiles } from './project-files.ts';
 /** The file with the path of the work folder in which the project was prepared. */
 export const ORIGIN_FILE = 'origin';
 
-/** The file that holds the result of `timesScript`, or what `recordingTimes` has made of it. */
+/** The file that holds the result of `timesScript`, and what `recordingTimes` adds. */
 export const TIMES_SCRIPT_FILE = `${OUTSIDE}/times`;
 /** The modification time that all input files have in the jobs of a test run. */
 export const INPUT_TIME = Date.UTC(2000, 0, 1);
@@ -88,14 +88,17 @@ export function timesScript(
 }
 
 /**
- * Returns a shell script that replaces the result of `timesScript` after a preparation, so that workers see which
- * sources it has rewritten. It runs in the work folder.
+ * Returns a shell script that runs a preparation, and then adds the sources that it has rewritten to the result of
+ * `timesScript`. `$_work` must be the work folder.
  */
-export function recordingTimes(): string {
-  const record = `_record_times ${TIMES_SCRIPT_FILE} && printf '%s\\n' ${quote(SET_TIMES)}`;
+export function recordingTimes(preparation: string): string {
+  // The times of files can lag behind the clock.
+  const begin = '_began=$(($(date +%s) - 1))';
+  const record = `_record_times ${TIMES_SCRIPT_FILE} $_began && printf '%s\\n' ${quote(SET_TIMES)}`;
   const next = '"$QUORATE_TEST_IN/next-times"';
+  const replace = `{ cat ${TIMES_SCRIPT_FILE} && ${record}; } >${next} && mv -f ${next} ${TIMES_SCRIPT_FILE}`;
   const failure = `{ echo 'quorate: the times of the prepared files could not be recorded'; false; }`;
-  return `${RECORD_TIMES}\n(${record}) >${next} && mv -f ${next} ${TIMES_SCRIPT_FILE} || ${failure}`;
+  return [begin, preparation, RECORD_TIMES, `cd "$_work" && ${replace} || ${failure}`].join('\n');
 }
 
 function literal(text: string): string {

@@ -10,9 +10,9 @@ elif command -v perl >/dev/null; then
   _touch() {
     _seconds=$1
     shift 2
-    printf -- "$_seconds %s\\0" "$@"
+    printf "$_seconds %s\\0" "$@"
   }
-  _all | LC_ALL=C perl -0ne 'chomp; my ($t, $f) = split / /, $_, 2; utime $t, $t, $f or !-e $f or die "$f: $!"'
+  _all | LC_ALL=C perl -0ne 'chomp; my ($t, $f) = split / /, $_, 2; utime $t, $t, $f or !-e $f or die "$f: $!"' || exit
 else
   _touch() {
     shift

@@ -76,10 +76,10 @@ async function runPreparation(request: InputsRequest, preparation: PrepareScript
 }
 
 function preparingStep(script: string, files: SiteRequest['files']): TestStep {
-  const mayChangeSources = inputsOfPreparation(script, files) === null;
-  const following = [files.afterPreparing, mayChangeSources ? `cd "$_work" || exit\n${recordingTimes()}` : ''];
-  const steps = following.filter((step) => step !== '').map((step) => `{ ${step}\n} || exit`);
-  return { script: steps.length === 0 ? script : [`(eval ${quote(script)}) || exit`, ...steps].join('\n') };
+  const { afterPreparing } = files;
+  const own = `(eval ${quote(script)}) || exit`;
+  const whole = afterPreparing === '' ? own : `${own}\n{ ${afterPreparing}\n} || exit`;
+  return { script: inputsOfPreparation(script, files) === null ? recordingTimes(whole) : whole };
 }
 
 async function runJob(

@@ -186,7 +186,7 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
       name: 'uses the index only while all sources have the times of a run',
       files: { 'project/a.go': '', 'outside/b': '' },
       script: `GODEBUG=a,goindex=0; quorate_use_index; echo $GODEBUG
-        for time in 198501010000 199501010000; do touch -t $time project/a.go; quorate_use_index; echo $GODEBUG; done`,
+        for time in 199912310000 199501010000; do TZ=UTC0 touch -t $time project/a.go; quorate_use_index; echo $GODEBUG; done`,
       prints: ['a,goindex=0', 'a,goindex=0', 'a,'],
     },
     {
@@ -296,26 +296,20 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
   ],
   'project/record-times.sh': [
     {
-      name: 'keeps the times of sources, and the order of rewritten ones',
+      name: 'keeps the order of the sources that were rewritten',
       files: {
-        ...Object.fromEntries(['ancient', 'source', 'first', "it's $a", 'equal', 'new'].map((name) => [name, ''])),
-        times: String.raw`printf '%s\0' ancient source first it* equal removed`,
+        ...Object.fromEntries(['unpacked', 'first', "it's $a", 'equal', 'new'].map((name) => [name, ''])),
+        times: String.raw`printf '%s\0' unpacked first it* equal link removed`,
       },
-      before: `export TZ=UTC0; touch -t 196912312300 ancient; touch -t 199502030405.08 source
-        touch -t 203701010000 it* equal`,
-      script: `eval "$(_record_times times)"; _touch() { echo "$*"; }; _all`,
-      prints: [
-        '-3600 196912312300.00 ancient',
-        '791784308 199502030405.08 source',
-        '946598400 199912310000.00 first',
-        "946598401 199912310000.01 equal it's $a",
-      ],
+      before: 'touch -t 202001010000 unpacked; touch -t 203701010000 it* equal; ln -s unpacked link',
+      script: `eval "$(_record_times times 1700000000)"; _touch() { echo "$*"; }; _all`,
+      prints: ['946598400 199912310000.00 first', "946598401 199912310000.01 equal it's $a"],
     },
     {
       name: 'fails if it cannot sort',
       files: { times: '' },
       before: 'sort() { false; }',
-      script: '_record_times times',
+      script: '_record_times times 0',
       prints: [],
       exitCode: 1,
     },

@@ -19,10 +19,8 @@ quorate_use_index() {
   case $GODEBUG in
     *goindex=0)
       TZ=UTC0 touch -t 199912302359.59 "$QUORATE_TEST_IN/time"
-      TZ=UTC0 touch -t 199101010000 "$QUORATE_TEST_IN/first-time"
-      _untimed=$(find "$_work/project" "$_work/outside" -name '*.go' \
-        \( -newer "$QUORATE_TEST_IN/time" -o ! -newer "$QUORATE_TEST_IN/first-time" \) 2>&1)
-      [ -n "$_untimed" ] || GODEBUG=${GODEBUG%goindex=0}
+      [ -n "$(find "$_work/project" "$_work/outside" -name '*.go' -newer "$QUORATE_TEST_IN/time" 2>&1)" ] ||
+        GODEBUG=${GODEBUG%goindex=0}
       ;;
   esac
 }
