@@ -104,7 +104,11 @@ export const connectRepository = defineLogCommand({
     takeOverWork(changes, known, fresh.owner);
     for (const { event } of repositoryHeads.by.repository.of(known.id).from().toArray())
       checkStatusesAgain(changes, repositoryEvents.get(event ?? ''));
-    if (canonicalJson(known.settings) !== canonicalJson(given.settings)) prepareAgain(changes, known, fresh.owner);
+    if (canonicalJson(known.settings) !== canonicalJson(given.settings))
+      prepareAgain(changes, known, caller, 'waiting');
+    // The jobs that prepare events know the repositories of their project by the earlier names.
+    if (known.url !== given.url)
+      for (const one of repositories.by.project.of(known.project).from()) prepareAgain(changes, one, caller, 'all');
     return { ok: true, existed: true };
   },
 });
@@ -123,13 +127,21 @@ function takeOverWork(changes: ChangeSet, { id, owner: earlier }: Repository, ow
   }
 }
 
-/** Repeats the events whose jobs have not started. With the earlier settings, they may never get a machine. */
-function prepareAgain(changes: ChangeSet, { id }: Repository, owner: Principal): void {
+/**
+ * Repeats the events that are being prepared.
+ * @param jobs `waiting` for only those whose jobs have no machine, which they may never get with the earlier settings
+ */
+function prepareAgain(
+  changes: ChangeSet,
+  { id }: Repository,
+  by: Pick<Principal, 'id'>,
+  jobs: 'waiting' | 'all',
+): void {
   const { state } = changes;
   for (const event of state.of(GitlabTables).repositoryEvents.by.preparing.of(id).from().toArray()) {
     const job = event.job === undefined ? undefined : state.jobs.get(event.job);
-    if (job === undefined || isLive(job)) continue;
-    putEvent(changes, { ...event, restartedBy: owner.id, stage: { kind: 'received' } });
+    if (job === undefined || (jobs === 'waiting' && isLive(job))) continue;
+    putEvent(changes, { ...event, restartedBy: by.id, stage: { kind: 'received' } });
     cancelWithChildren(changes, job.id, 'new settings of its repository');
   }
 }

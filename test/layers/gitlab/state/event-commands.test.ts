@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { GitlabTables } from '../../../../layers/gitlab/state/tables.ts';
-import { TestReplica } from '../../../src/builders.ts';
+import { jobId, TestReplica } from '../../../src/builders.ts';
 import { commitId, connectRepository, REPOSITORY_COMMANDS } from '../../../src/repository-builders.ts';
 
 function connected() {
@@ -81,4 +81,20 @@ it('orders the events of a commit by their acceptance', () => {
   }
   const ofCommit = repositoryEvents.by.commit.of(`app ${commitId(1)}`).from();
   expect(Array.from(ofCommit, ({ id }) => id)).toEqual(['second', 'first']);
+});
+
+it('prepares the events of a project again after one of its repositories was renamed', () => {
+  const { replica, repositoryEvents } = connected();
+  replica.local(connectRepository('library'));
+  replica.system(REPOSITORY_COMMANDS.receiveRepositoryEvent);
+  const position = { commit: commitId(1) };
+  const step = { kind: 'prepare', position, trust: 'unprotected', job: jobId(1), spec: { command: ['true'] } };
+  replica.system({
+    ...REPOSITORY_COMMANDS.advanceRepositoryEvent,
+    index: repositoryEvents.get('e1')!.index,
+    step,
+  } as never);
+  expect(repositoryEvents.get('e1')?.stage.kind).toBe('preparing');
+  replica.local({ ...connectRepository('library'), url: 'https://git.example/team/renamed' });
+  expect(repositoryEvents.get('e1')?.stage.kind).toBe('received');
 });
