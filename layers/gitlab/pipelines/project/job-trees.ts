@@ -143,8 +143,9 @@ function fetchedRefs(
   { CI_PIPELINE_ID: id, CI_COMMIT_TAG: tag, CI_COMMIT_BRANCH: branch, ...event }: VariableValues,
   depth: number,
 ): readonly string[] {
-  // With all branches, a merge request also gets its source branch.
-  const pushed = branch || (depth === 0 && event['CI_MERGE_REQUEST_SOURCE_BRANCH_NAME']);
+  // With all branches, a merge request also gets its source branch. That of a fork could hide the target.
+  const isOfFork = event['CI_MERGE_REQUEST_SOURCE_PROJECT_PATH'] !== event['CI_MERGE_REQUEST_PROJECT_PATH'];
+  const pushed = branch || (depth === 0 && !isOfFork && event['CI_MERGE_REQUEST_SOURCE_BRANCH_NAME']);
   return [
     `refs/pipelines/${id}`,
     ...(tag ? [`refs/tags/${tag}`] : []),

@@ -169,6 +169,22 @@ describe('the refs of a job', () => {
     expect(await tag.run(`${REFS}; git describe`, one)).toBe('1 pipelines/ID tags/new tags/next new');
     await expect(tag.run('true', all)).rejects.toThrow('needs more commits');
   });
+
+  it.each([
+    [{}, '2'],
+    [{ CI_MERGE_REQUEST_SOURCE_PROJECT_PATH: 'somebody/fork' }, '1'],
+  ])('have the source branch of a merge request only if it is not of a fork: %j', async (ofFork, commits) => {
+    const { path, git, commit } = await repository();
+    commit();
+    for (const branch of ['main', 'topic']) git('update-ref', `refs/remotes/origin/${branch}`, 'HEAD');
+    git('switch', '--create', 'topic');
+    commit();
+    const all = { GIT_DEPTH: '0' };
+    const given = { CI_PIPELINE_SOURCE: 'merge_request_event', ...ofFork };
+    const variables = Object.entries(given).map(([key, value]) => ({ key, value }));
+    const request = await prepare({ directory: path, variables }, all);
+    expect(await request.run('git rev-list --count origin/topic', all)).toBe(commits);
+  });
 });
 
 describe('submodules', () => {
