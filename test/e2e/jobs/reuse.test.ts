@@ -200,8 +200,10 @@ describe('reuse', needs('sandboxes'), () => {
 
   it('gives a job the variables that the values of others name, and `.git` among alternatives', async () => {
     const { pipeline } = await team();
-    const variables = { QUORATE_INPUTS: '{a,.git}', NAME: 'CI_PIPELINE_ID' };
-    const config = JSON.stringify({ job: { variables, script: ['printenv $NAME', 'test -d .git'] } });
+    const variables = { QUORATE_INPUTS: '{a,.git}', NAME: 'CI_PIPELINE_ID', GITLAB_USER_REF: '$CI_COMMIT_SHA' };
+    const config = JSON.stringify({
+      job: { variables, script: ['printenv $NAME', 'test -d .git', 'test "$GITLAB_USER_REF"'] },
+    });
     const { path, commit } = await projectFolder({ '.gitlab-ci.yml': config, a: '' });
     commit();
     await pipeline(path);
@@ -427,11 +429,12 @@ describe('reuse', needs('sandboxes'), () => {
       alone: job('build', '$CI_JOB_NAME', 'pull-push'),
       check: job('test', '$CI_COMMIT_REF_SLUG', 'pull'),
       again: job('test', '$CI_JOB_NAME', 'pull-push'),
+      mistyped: job('test', '$CI_JOB_NAME_$CI_COMMIT_REF_SLUG', 'pull-push'),
     });
     const { path, commit } = await projectFolder({ '.gitlab-ci.yml': config, a: '1' });
     commit();
     await pipeline(path);
-    expect((await pipeline(path)).ran).toEqual(['install', 'check']);
+    expect((await pipeline(path)).ran).toEqual(['install', 'check', 'mistyped']);
   });
 
   it('keeps no result of a job whose after_script has failed', async () => {
@@ -663,6 +666,7 @@ describe('reuse', needs('sandboxes'), () => {
         nested: { variables: { LIST: '!./$FOLDER', FOLDER: '$UNSET/', QUORATE_INPUTS: '$LIST' }, script: 'cat a' },
         percent: { variables: { EMPTY: '', QUORATE_INPUTS: '!a%EMPTY%' }, script: 'cat a' },
         total: { variables: { QUORATE_INPUTS: '!.//**' }, script: 'cat a' },
+        braces: { variables: { QUORATE_INPUTS: '!{docs,}' }, script: 'cat a' },
         optional: { variables: { SKIPPED: 'b', QUORATE_INPUTS: 'a $UNSET !$SKIPPED' }, script: 'cat a' },
         kid: { trigger: { include: 'child.yml', strategy: 'depend' } },
       }),
@@ -670,7 +674,7 @@ describe('reuse', needs('sandboxes'), () => {
       a: '1',
     });
     await pipeline(path);
-    expect((await pipeline(path)).ran).toEqual(['emptied', 'nested', 'percent', 'total', 'kid > hooked']);
+    expect((await pipeline(path)).ran).toEqual(['emptied', 'nested', 'percent', 'total', 'braces', 'kid > hooked']);
   });
 
   it('does not bring back a result of the other section when a later run is deleted', async () => {

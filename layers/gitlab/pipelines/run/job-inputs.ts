@@ -3,6 +3,7 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { parseDuration, quoted } from '../../../../src/base/units.ts';
 import { namesOfPath } from '../../../../src/jobs/caches.ts';
+import { FileSelection } from '../../../../src/jobs/file-selection.ts';
 import { expandBraces } from '../../../../src/jobs/path-pattern.ts';
 import type { Cache, CiJob } from '../../rules/job/ci-job.ts';
 import { secretLocationOf } from '../../rules/job/stored-values.ts';
@@ -29,14 +30,15 @@ const OF_EVENT =
   /^(?:CI_(?:COMMIT_|MERGE_REQUEST_|PIPELINE_|UPSTREAM_|OPEN_MERGE_REQUESTS$|JOB_(?:ID|URL)$)|GITLAB_USER_)/;
 const NOT_FRESH = /^(?:false|0|)$/i;
 /** Matches the key of a cache that is named after its job. */
-const OF_JOB = /\$\{?CI_JOB_NAME/;
+const OF_JOB = /(?<!\$)\$\{?CI_JOB_NAME(?:_SLUG)?\b/;
 /** Matches the end of a key from `key:files`. */
 const HASH_OF_FILES = /\b[\da-f]{64}$/;
 /** Matches an entry of the list that names a variable. With `!`, the job does not get it. */
 const VARIABLE_ENTRY = /^(!?)env:(\w+)$/;
 /** Stands before the name of an empty variable. No value can contain it. */
 const EMPTY_MARK = '\0';
-const EXCLUDES_ALL = /^!(?:\.?\/)*(?:\.|\*|\*\*(?:\/\*\*?)?)?$/;
+/** Only a pattern that matches all files matches both of these. */
+const UNLIKELY_PATHS = ['§¶†', '‡/¤/¬'];
 
 /** What the variables of a job say about its inputs. */
 export interface DeclaredInputs {
@@ -44,8 +46,10 @@ export interface DeclaredInputs {
   /** The value for `inputs.only`. */
   readonly only: readonly string[];
   readonly reuse: NonNullable<JobSpec['reuse']>;
-  /** The variables that the list names, and those that are defined explicitly for the job. */
+  /** The variables that the list names. */
   readonly listedVariables: readonly string[];
+  /** The variables that are defined explicitly for the job. */
+  readonly definedVariables: ReadonlySet<string>;
   readonly withheldVariables: ReadonlySet<string>;
 }
 
@@ -102,7 +106,8 @@ export function declaredInputsOf(
       ...(read(SYSTEM) !== '' && { system: systemsIn(variables) }),
       ...((generation > 0 || isScheduled || parseFresh(read(FRESH))) && { fresh: true }),
     },
-    listedVariables: [...namesWith(''), ...defined.map(({ key }) => key)],
+    listedVariables: namesWith(''),
+    definedVariables: new Set(defined.map(({ key }) => key)),
     withheldVariables: new Set(namesWith('!')),
   };
 }
@@ -143,7 +148,9 @@ function findEmptyExclusion(variables: Variables): string | null {
   const withEmpty = exclusions.find((entry) => entry.includes(EMPTY_MARK));
   if (withEmpty !== undefined) return `a variable in ${withEmpty.replaceAll(EMPTY_MARK, '$')} is empty`;
   // Inputs and the variables of a parent pipeline are replaced earlier, so only the result can show an empty one.
-  const total = exclusions.find((entry) => entry !== '!**' && EXCLUDES_ALL.test(entry));
+  const excludesAll = (entry: string): boolean =>
+    UNLIKELY_PATHS.every((path) => !FileSelection.of([entry]).at(path, 'file').isSelected);
+  const total = exclusions.find((entry) => entry !== '!**' && excludesAll(entry));
   return total === undefined ? null : `${total} leaves out all files; if that is meant, write !**`;
 }
 
@@ -152,10 +159,10 @@ function findEmptyExclusion(variables: Variables): string | null {
  * use a key cannot be known in advance, so only two kinds are exempt: a cache that is named after its job, and one that
  * is only read and is determined by `key:files`.
  */
-function mayPassFiles({ key, policy }: Cache, variables: Variables): boolean {
+function mayPassFiles({ key, fallbackKeys, policy }: Cache, variables: Variables): boolean {
   const mode = variables.expand(policy);
   if (mode === 'push') return true;
-  return !OF_JOB.test(key) && !(mode === 'pull' && HASH_OF_FILES.test(key));
+  return [key, ...fallbackKeys].some((one) => !OF_JOB.test(one) && !(mode === 'pull' && HASH_OF_FILES.test(one)));
 }
 
 /**
@@ -212,10 +219,12 @@ function parseFresh(value: string): boolean {
  * Returns the job without the private variables and those of the event, except for those that it lists or that its
  * definition names. A name counts wherever it appears as a word, so `printenv NAME` works like `$NAME`.
  */
-export function withDeclaredVariables(job: CiJob, { listedVariables, withheldVariables }: DeclaredInputs): CiJob {
+export function withDeclaredVariables(job: CiJob, declared: DeclaredInputs): CiJob {
+  const { listedVariables, definedVariables, withheldVariables } = declared;
   const offered = job.variables.filter(({ key }) => !SETTINGS.has(key) && !withheldVariables.has(key));
-  const isOnRequest = (variable: CiVariable): boolean => variable.private === true || OF_EVENT.test(variable.key);
-  const named = new Set([...listedVariables, ...textsOf(job).flatMap(wordsIn)]);
+  const isOnRequest = (variable: CiVariable): boolean =>
+    variable.private === true || (OF_EVENT.test(variable.key) && !definedVariables.has(variable.key));
+  const named = new Set([...listedVariables, ...definedVariables, ...textsOf(job).flatMap(wordsIn)]);
   // A private variable in a cache's key would expand to nothing if it were withheld. Those of the event stay withheld.
   const inKeys = new Set(job.caches.flatMap(({ key, fallbackKeys }) => [key, ...fallbackKeys].flatMap(wordsIn)));
   for (const variable of offered) if (variable.private && inKeys.has(variable.key)) named.add(variable.key);
