@@ -202,7 +202,10 @@ describe('reuse', needs('sandboxes'), () => {
     const { pipeline } = await team();
     const variables = { QUORATE_INPUTS: '{a,.git}', NAME: 'CI_PIPELINE_ID', GITLAB_USER_REF: '$CI_COMMIT_SHA' };
     const config = JSON.stringify({
-      job: { variables, script: ['printenv $NAME', 'test -d .git', 'test "$GITLAB_USER_REF"'] },
+      job: {
+        variables,
+        script: ['printenv $NAME', 'test -d .git', 'test "$GITLAB_USER_REF"', 'test "$QUORATE_INPUTS"'],
+      },
     });
     const { path, commit } = await projectFolder({ '.gitlab-ci.yml': config, a: '' });
     commit();

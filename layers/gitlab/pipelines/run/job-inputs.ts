@@ -216,22 +216,28 @@ function parseFresh(value: string): boolean {
 }
 
 /**
- * Returns the job without the private variables and those of the event, except for those that it lists or that its
- * definition names. A name counts wherever it appears as a word, so `printenv NAME` works like `$NAME`.
+ * Returns the job without the private variables, those of the event and the settings of reuse, except for those that it
+ * lists or that its definition names. A name counts wherever it appears as a word, so `printenv NAME` works like
+ * `$NAME`.
  */
 export function withDeclaredVariables(job: CiJob, declared: DeclaredInputs): CiJob {
   const { listedVariables, definedVariables, withheldVariables } = declared;
-  const offered = job.variables.filter(({ key }) => !SETTINGS.has(key) && !withheldVariables.has(key));
-  const isOnRequest = (variable: CiVariable): boolean =>
+  const offered = job.variables.filter(({ key }) => !withheldVariables.has(key));
+  const isPrivateOrOfEvent = (variable: CiVariable): boolean =>
     variable.private === true || (OF_EVENT.test(variable.key) && !definedVariables.has(variable.key));
-  const named = new Set([...listedVariables, ...definedVariables, ...textsOf(job).flatMap(wordsIn)]);
+  const isOnRequest = (variable: CiVariable): boolean => isPrivateOrOfEvent(variable) || SETTINGS.has(variable.key);
+  const named = new Set([
+    ...listedVariables,
+    ...definedVariables.difference(SETTINGS),
+    ...textsOf(job).flatMap(wordsIn),
+  ]);
   // A private variable in a cache's key would expand to nothing if it were withheld. Those of the event stay withheld.
   const inKeys = new Set(job.caches.flatMap(({ key, fallbackKeys }) => [key, ...fallbackKeys].flatMap(wordsIn)));
   for (const variable of offered) if (variable.private && inKeys.has(variable.key)) named.add(variable.key);
   const given = new Set(offered.filter((variable) => !isOnRequest(variable) || named.has(variable.key)));
   const byKey = new Map(offered.map((variable) => [variable.key, variable]));
   // A value can name a variable too, as for `${!NAME}`. The loop also visits what it adds.
-  for (const { value } of given.values().filter((variable) => !isOnRequest(variable))) {
+  for (const { value } of given.values().filter((variable) => !isPrivateOrOfEvent(variable))) {
     for (const variable of wordsIn(value).map((key) => byKey.get(key))) if (variable !== undefined) given.add(variable);
   }
   const keys = new Set(given.values().map(({ key }) => key));
