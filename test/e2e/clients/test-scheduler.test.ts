@@ -75,7 +75,11 @@ describe('quorate test on three nodes', () => {
     project.write({ source: '', 'kept\nhere': '', built: '' });
     utimesSync(join(project.path, 'source'), 1, 1);
     utimesSync(join(project.path, 'kept\nhere'), 1, 1);
-    await run('--prepare', 'echo >source; touch first; touch -t 203701010000 second ~/added; exit 0');
+    project.commit();
+    await run(
+      '--prepare',
+      'git checkout -q .; echo >source; touch first; touch -t 203701010000 second ~/added; exit 0',
+    );
     expect(verdicts()).toEqual({ rewritten: 'passed', kept: 'passed', added: 'passed' });
   });
 

@@ -92,13 +92,16 @@ export function timesScript(
  * `timesScript`. `$_work` must be the work folder.
  */
 export function recordingTimes(preparation: string): string {
+  // With the index of another machine, `git checkout .` would write all files again.
+  const update = 'git update-index -q --refresh';
+  const refresh = `(cd "$_work"/${PROJECT} && [ -e .git ] && { ${update}; git submodule foreach --recursive '${update}; :'; }) >/dev/null 2>&1`;
   // The times of files can lag behind the clock.
   const begin = '_began=$(($(date +%s) - 1))';
   const record = `_record_times ${TIMES_SCRIPT_FILE} $_began && printf '%s\\n' ${quote(SET_TIMES)}`;
   const next = '"$QUORATE_TEST_IN/next-times"';
   const replace = `{ cat ${TIMES_SCRIPT_FILE} && ${record}; } >${next} && mv -f ${next} ${TIMES_SCRIPT_FILE}`;
   const failure = `{ echo 'quorate: the times of the prepared files could not be recorded'; false; }`;
-  return [begin, preparation, RECORD_TIMES, `cd "$_work" && ${replace} || ${failure}`].join('\n');
+  return [refresh, begin, preparation, RECORD_TIMES, `cd "$_work" && ${replace} || ${failure}`].join('\n');
 }
 
 function literal(text: string): string {
