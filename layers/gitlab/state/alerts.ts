@@ -19,7 +19,8 @@ export function noteResult(changes: ChangeSet, { name, page, ...result }: RunRes
   const { notifyTargets, alerts } = changes.state.of(GitlabTables);
   if (!notifyTargets.has(result.project)) return;
   const known = alerts.get(alertKey(result));
-  // An earlier run that ends late says nothing about the present. A run from the future precedes a correction of the clock.
+  // An earlier run that ends late says nothing about the present.
+  // A known run with a time in the future is the earlier one, because the clock has been set back since.
   if (known !== undefined && result.createdAt < known.createdAt && known.createdAt <= changes.now.at) return;
   if (!result.hasFailed && known?.hasFailed !== true) return;
   const { index, at: changedAt } = changes.now;

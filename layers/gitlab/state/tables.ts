@@ -45,7 +45,7 @@ const PIPELINE_INDEXES = {
 /** Orders events by their arrival. Their ids come from several machines and from clients. */
 const BY_ARRIVAL = (a: RepositoryEvent, b: RepositoryEvent): number => a.createdAt - b.createdAt;
 
-/** An event can be accepted after a later one, if the forge has failed for it. */
+/** Orders events by their acceptance, which differs from their arrival if a request to the forge has failed. */
 const BY_ACCEPTANCE = (a: RepositoryEvent, b: RepositoryEvent): number => a.sequence - b.sequence;
 
 function eventsWhere(condition: (event: RepositoryEvent) => boolean): IndexRules<RepositoryEvent>[string] {

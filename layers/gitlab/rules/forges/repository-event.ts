@@ -34,7 +34,7 @@ export interface RepositoryEvent {
   readonly commit: string | null;
   /** The result of `baseOfPush` when the event was first accepted. */
   readonly before?: string;
-  /** The log index at which it was last accepted, or else received. Unlike the time, that never goes back. */
+  /** The log index at which the event was last accepted, or else received. Unlike the time, it never goes back. */
   readonly sequence: number;
   /** The variables of a manual run. */
   readonly variables?: VariableValues;

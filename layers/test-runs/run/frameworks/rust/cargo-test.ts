@@ -24,7 +24,7 @@ const REPLACED = {
   cargo: /^(?:-q|--quiet|-v+|--verbose|--no-fail-fast|--(?:color|message-format|target-dir)(?:=.*)?)$/,
   harness: /^(?:-q|--quiet|--format(?:=.*)?)$/,
 };
-/** Matches those of these flags that may be an error, as they are in some versions. Only Cargo itself can tell. */
+/** Matches output flags that some versions of Cargo reject. A command with such a flag runs whole. */
 const MAY_BE_REFUSED = new RegExp(
   [
     / --format[ =](?!(?:pretty|terse) )/,

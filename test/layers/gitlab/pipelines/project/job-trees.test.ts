@@ -172,7 +172,7 @@ describe('the refs of a job', () => {
 
   it.each([
     [{}, '2'],
-    [{ CI_MERGE_REQUEST_SOURCE_PROJECT_PATH: 'somebody/fork' }, '1'],
+    [{ CI_MERGE_REQUEST_SOURCE_PROJECT_PATH: 'contributor/fork' }, '1'],
   ])('have the source branch of a merge request only if it is not of a fork: %j', async (ofFork, commits) => {
     const { path, git, commit } = await repository();
     commit();

@@ -453,7 +453,7 @@ it('a job that lists its inputs uploads its submodules and nested repositories',
 it.each([
   ['app/web', false],
   ['copy/web', true],
-])('a job that lists its inputs is told in %s that workers get only that: %s', async (folder, isTold) => {
+])('a job that lists its inputs gets a notice about the root %s: %s', async (folder, isTold) => {
   const files = { [`app${CHECKOUT_LIST_SUFFIX}`]: './web/a\0', 'app/web/a': '', 'copy/web/a': '' };
   const { open, top } = await machineWith(files);
   const { notices } = await open(folder, { env: { CI_PROJECT_DIR: `${top}/app` } });
