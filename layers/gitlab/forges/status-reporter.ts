@@ -37,10 +37,11 @@ interface Progress {
   goneSince: number | null;
 }
 
-/** GitHub's answer if a commit does not exist or has too many statuses, neither of which will change. */
-const UNPROCESSABLE = 422;
-/** The answers of Gitea for a commit that it has deleted. Both can have other causes. */
-const COMMIT_MAY_BE_GONE: readonly unknown[] = [404, 500];
+/**
+ * The answers for a commit that the forge has deleted. GitHub also gives 422 if a commit has too many statuses. Each of
+ * them can have a temporary cause too.
+ */
+const COMMIT_MAY_BE_GONE: readonly unknown[] = [404, 422, 500];
 
 /**
  * Makes a forge show the statuses of one repository's commits. Only `isReported` is replicated, and it is set once the
@@ -167,7 +168,7 @@ export class StatusReporter {
         repository.problems.reading === null && !lacksPermission && COMMIT_MAY_BE_GONE.includes(error.status);
       progress.goneSince = mayBeGone ? (progress.goneSince ?? this.#context.monotonicNow()) : null;
       const isGone = this.#context.monotonicNow() - (progress.goneSince ?? Infinity) > FORGE_TIMES.giveUpMs;
-      if (error.status === UNPROCESSABLE || isGone) {
+      if (isGone) {
         this.#context.logger.warn({ url: repository.url, commit }, 'the forge accepts no status for a commit');
         return await this.#noteReported(facts);
       }

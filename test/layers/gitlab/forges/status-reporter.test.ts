@@ -33,6 +33,7 @@ function leader() {
       barrier: async () => void (isDeposed && leadership.abort()),
     },
     monotonicNow: () => now,
+    logger: { warn: () => undefined },
     forges: { clientOf: () => forge, noteProblem: async () => undefined },
   };
   let reporter = new StatusReporter(context as never, 'app');
@@ -113,6 +114,23 @@ it('a commit is not given up while the token may only read it', async () => {
   failures.set(push(1), new OutsideFailure('not found', 404));
   await workFor(FORGE_TIMES.giveUpMs + 120_000);
   expect(isDone()).toBe(false);
+});
+
+it.each([404, 422, 500])('a status is posted again after the answer %s', async (status) => {
+  const { push, failures, workFor, shown } = leader();
+  const commit = push(1);
+  failures.set(commit, new OutsideFailure('no', status));
+  await workFor(1000);
+  failures.clear();
+  await workFor(60_000);
+  expect(shown.get(commit)?.state).toBe('error');
+});
+
+it('a commit is given up if the forge refuses its statuses for a day', async () => {
+  const { push, failures, workFor, isDone } = leader();
+  failures.set(push(1), new OutsideFailure('too many statuses', 422));
+  await workFor(FORGE_TIMES.giveUpMs + 120_000);
+  expect(isDone()).toBe(true);
 });
 
 it('a commit is done after one check if all requests have succeeded', async () => {
