@@ -10,7 +10,7 @@ export { refuseLoginAsOwner } from './access/tokens.ts';
 export { isSpec } from './admission/field-checks.ts';
 export { type LimitedJob, limitedRightsOf } from './admission/limited-jobs.ts';
 export { PRIVILEGED_BY_SERVER } from './admission/privileged-jobs.ts';
-export { refuseOverShare } from './admission/quotas.ts';
+export { refuseMoreJobs, refuseOverShare } from './admission/quotas.ts';
 export { type AuditedCommand, type CommandOf, defineLogCommand, contentKeptBySpec } from './commands/definition.ts';
 export { permitOwnGroup } from './commands/groups.ts';
 export { refuseNamesOverLimits } from './commands/names.ts';

@@ -1,4 +1,4 @@
-import type { Principal } from '../../../src/access/auth.ts';
+import { type Principal, SYSTEM } from '../../../src/access/auth.ts';
 import { describeRef } from '../../../src/api/wording/describe-repository-event.ts';
 import {
   type Checked,
@@ -39,6 +39,7 @@ import {
   isSpec,
   permit,
   permitWithAccess,
+  refuseMoreJobs,
   submit,
   submitAs,
 } from '../../../src/state/layer.ts';
@@ -306,11 +307,15 @@ function acceptEvent(
   const { position } = step;
   const { repositoryHeads } = changes.state.of(GitlabTables);
   const { commit } = position;
-  const before = baseOfPush(received, repositoryHeads.get(headKey(received)), waiting, position);
+  const earlier = repositoryHeads.get(headKey(received));
+  // An event of the forge waits for room in its project. It is accepted first, so that its commit is pending meanwhile.
+  const noRoom = step.kind === 'prepare' && isOfForge(received) ? refuseMoreJobs(changes.state, repository) : null;
+  if (noRoom !== null && earlier?.event === received.id) return noRoom;
+  const before = baseOfPush(received, earlier, waiting, position);
   const event = { ...received, commit, sequence: changes.now.index, ...(before !== undefined && { before }) };
   if (isOfForge(event)) {
     const head = { ...position, repository: repository.id, project: event.project, ref: event.ref, event: event.id };
-    const full = refuseMoreRefs(changes.state, repository, repositoryHeads.has(headKey(head)) ? 0 : 1);
+    const full = refuseMoreRefs(changes.state, repository, earlier === undefined ? 1 : 0);
     if (full !== null) return failEvent(changes, repository, event, full);
     const isDoubted = step.kind === 'awaitApproval' && step.isDoubted;
     changes.put(repositoryHeads, headKey(head), { ...head, ...(isDoubted && { isDoubted }) });
@@ -318,6 +323,10 @@ function acceptEvent(
   }
   if (step.kind === 'awaitApproval') {
     putEvent(changes, { ...event, stage: { kind: 'needsApproval' } });
+    return DONE;
+  }
+  if (noRoom !== null) {
+    putEvent(changes, { restartedBy: SYSTEM.id, ...event, stage: { kind: 'received' } });
     return DONE;
   }
   const submitted = submitPreparation(changes, repository, step);

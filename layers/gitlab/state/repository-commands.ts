@@ -106,9 +106,7 @@ export const connectRepository = defineLogCommand({
       checkStatusesAgain(changes, repositoryEvents.get(event ?? ''));
     if (canonicalJson(known.settings) !== canonicalJson(given.settings))
       prepareAgain(changes, known, caller, 'waiting');
-    // The jobs that prepare events know the repositories of their project by the earlier names.
-    if (known.url !== given.url)
-      for (const one of repositories.by.project.of(known.project).from()) prepareAgain(changes, one, caller, 'all');
+    if (known.url !== given.url) prepareProjectAgain(changes, known.project, caller);
     return { ok: true, existed: true };
   },
 });
@@ -144,6 +142,12 @@ function prepareAgain(
     putEvent(changes, { ...event, restartedBy: by.id, stage: { kind: 'received' } });
     cancelWithChildren(changes, job.id, 'new settings of its repository');
   }
+}
+
+/** Repeats all preparations of a project, whose jobs have an outdated list of its repositories. */
+function prepareProjectAgain(changes: ChangeSet, project: string, by: Pick<Principal, 'id'>): void {
+  const repositories = changes.state.of(GitlabTables).repositories.by.project.of(project);
+  for (const repository of repositories.from()) prepareAgain(changes, repository, by, 'all');
 }
 
 /** Refuses a second connection of a repository, whose statuses would replace those of the first. */
@@ -211,7 +215,7 @@ export const disconnectRepository = defineLogCommand({
     objects: [state.of(GitlabTables).repositories.get(id)?.url ?? id],
     chain: 'secrets',
   }),
-  apply(changes, { id, force }) {
+  apply(changes, { id, force }, caller) {
     const repository = findRepository(changes.state, id);
     if (isRefusal(repository)) return repository;
     const { repositories, repositoryEvents, repositoryHeads, pipelines } = changes.state.of(GitlabTables);
@@ -232,6 +236,7 @@ export const disconnectRepository = defineLogCommand({
     for (const head of repositoryHeads.by.repository.of(id).from().toArray())
       changes.put(repositoryHeads, headKey(head), null);
     changes.put(repositories, id, null);
+    prepareProjectAgain(changes, repository.project, caller);
     return DONE;
   },
 });

@@ -38,7 +38,7 @@ export interface RepositoryEvent {
   readonly sequence: number;
   /** The variables of a manual run. */
   readonly variables?: VariableValues;
-  /** Who has approved or retried the event. It is the system if the event's ref has lost its protection. */
+  /** Who has approved or retried the event. It is the system if the cluster has repeated it by itself. */
   readonly restartedBy?: string;
   readonly isApproved?: true;
   /** Set if its pipeline began as protected, and its ref has lost the protection at some time. */

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
+import { hasStatus } from '../../../../layers/gitlab/rules/forges/repository-event.ts';
 import { GitlabTables } from '../../../../layers/gitlab/state/tables.ts';
-import { jobId, TestReplica } from '../../../src/builders.ts';
+import { jobId, setProject, submit, TestReplica } from '../../../src/builders.ts';
 import { commitId, connectRepository, REPOSITORY_COMMANDS } from '../../../src/repository-builders.ts';
 
 function connected() {
@@ -83,18 +84,42 @@ it('orders the events of a commit by their acceptance', () => {
   expect(Array.from(ofCommit, ({ id }) => id)).toEqual(['second', 'first']);
 });
 
-it('prepares the events of a project again after one of its repositories was renamed', () => {
+/** Takes the step that submits the job of the event `e1`. */
+function prepare(replica: TestReplica) {
+  const { repositoryEvents, repositoryHeads } = replica.state.of(GitlabTables);
+  const position = { commit: commitId(1) };
+  const [result] = replica.system({
+    ...REPOSITORY_COMMANDS.advanceRepositoryEvent,
+    index: repositoryEvents.get('e1')!.index,
+    previous: repositoryHeads.get('app refs/heads/main')?.event ?? null,
+    step: { kind: 'prepare', position, trust: 'unprotected', job: jobId(1), spec: { command: ['true'] } },
+  } as never);
+  return result;
+}
+
+it.each([
+  ['renamed', { ...connectRepository('library'), url: 'https://git.example/team/renamed' }],
+  ['disconnected', { ...REPOSITORY_COMMANDS.disconnectRepository, id: 'library' }],
+])('prepares the events of a project again after one of its repositories was %s', (_, change) => {
   const { replica, repositoryEvents } = connected();
   replica.local(connectRepository('library'));
   replica.system(REPOSITORY_COMMANDS.receiveRepositoryEvent);
-  const position = { commit: commitId(1) };
-  const step = { kind: 'prepare', position, trust: 'unprotected', job: jobId(1), spec: { command: ['true'] } };
-  replica.system({
-    ...REPOSITORY_COMMANDS.advanceRepositoryEvent,
-    index: repositoryEvents.get('e1')!.index,
-    step,
-  } as never);
+  prepare(replica);
   expect(repositoryEvents.get('e1')?.stage.kind).toBe('preparing');
-  replica.local({ ...connectRepository('library'), url: 'https://git.example/team/renamed' });
+  replica.local(change);
   expect(repositoryEvents.get('e1')?.stage.kind).toBe('received');
+});
+
+it('keeps a push pending until its project has room for a job', () => {
+  const { replica, repositoryEvents } = connected();
+  replica.local(setProject('default', { limits: { queued: 1 } }));
+  replica.local(submit(2));
+  replica.system(REPOSITORY_COMMANDS.receiveRepositoryEvent);
+  expect(prepare(replica)).toMatchObject({ ok: true });
+  expect(prepare(replica)).toMatchObject({ code: 'queueFull' });
+  expect(repositoryEvents.get('e1')?.stage.kind).toBe('received');
+  expect(hasStatus(repositoryEvents.get('e1')!)).toBe(true);
+  replica.local(setProject('default', { limits: { queued: 2 } }));
+  prepare(replica);
+  expect(repositoryEvents.get('e1')?.stage.kind).toBe('preparing');
 });
