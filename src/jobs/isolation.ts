@@ -159,6 +159,7 @@ interface Isolated {
   readonly helper?: object | undefined;
   readonly network?: 'outgoing' | 'none' | undefined;
   readonly command: readonly string[];
+  readonly reuse?: { readonly system?: string | undefined } | undefined;
 }
 
 /** Returns the isolation that a spec asks for, or null if it leaves the choice to its queue or its machine. */
@@ -209,6 +210,11 @@ export function isolationConstraint(isolation: Isolation | 'privileged'): Constr
   return { label: isolationLabel(isolation), operator: 'in', values: [OFFERED] };
 }
 
+/** Whether a job runs in a sandbox because it asks for reuse, and neither chooses an isolation nor names its system. */
+export function getsSandboxForReuse(spec: Pick<Isolated, 'isolation' | 'image' | 'reuse'>): boolean {
+  return spec.reuse !== undefined && spec.reuse.system === undefined && isolationOf(spec) === null;
+}
+
 /** @throws Rejection `invalidRequest` for fields that contradict each other */
 export function expectIsolationFits(spec: Isolated): void {
   const { isolation, image, services = [], helper, network, command: program } = spec;
@@ -218,9 +224,8 @@ export function expectIsolationFits(spec: Isolated): void {
     throw contradiction('services', 'only jobs with an image can have them');
   if (image === undefined && helper !== undefined)
     throw contradiction('helper', 'only jobs with an image can have one');
-  if (network === 'none' && image === undefined && isolation !== 'sandbox') {
+  if (network === 'none' && image === undefined && isolation !== 'sandbox' && !getsSandboxForReuse(spec))
     throw contradiction('network', '"none" needs a sandbox or an image');
-  }
   if (program.length === 0 && image === undefined)
     throw contradiction('command', 'only jobs with an image can leave it empty');
 }

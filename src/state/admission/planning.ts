@@ -5,7 +5,7 @@ import { isRefusal, type Refusal, refuse } from '../../base/refusal.ts';
 import type { Timestamp } from '../../base/time.ts';
 import { ownCopy } from '../../base/own-copy.ts';
 import { exactSize } from '../../base/units.ts';
-import { isolationOf } from '../../jobs/isolation.ts';
+import { getsSandboxForReuse, isolationOf } from '../../jobs/isolation.ts';
 import type { Job } from '../../jobs/job.ts';
 import { DEFAULT_NAME, type JobPlan, planOf, sharePlan } from '../../jobs/plan.ts';
 import type { QueueLimits } from '../../jobs/queue-settings.ts';
@@ -36,7 +36,7 @@ export function planSubmission(
   given: JobSpec,
   now: Timestamp,
 ): Pick<Job, 'spec' | 'plan'> | Refusal {
-  const isolated = isolateForQueue(state, isolateForReuse(given));
+  const isolated = isolateForQueue(state, getsSandboxForReuse(given) ? { ...given, isolation: 'sandbox' } : given);
   if (isRefusal(isolated)) return isolated;
   if (isolated.reuse !== undefined && isolated.isolation === 'process' && dependsOnMachine(isolated))
     return PROCESS_WITHOUT_SYSTEM;
@@ -50,12 +50,6 @@ export function planSubmission(
     spec.infeasible === 'refuse' ? (whyNoMachine(state, plan, now) ?? demandOverLimit(state, plan)) : null;
   if (infeasible !== null) return refuse('infeasible', infeasible.message, infeasible.field ?? undefined);
   return { spec: ownCopy(spec), plan };
-}
-
-/** Puts a job that asks for reuse into a sandbox, unless it chooses an isolation or names its system. */
-function isolateForReuse(spec: JobSpec): JobSpec {
-  const needsSandbox = spec.reuse !== undefined && spec.isolation === undefined && dependsOnMachine(spec);
-  return needsSandbox ? { ...spec, isolation: 'sandbox' } : spec;
 }
 
 /**

@@ -118,9 +118,15 @@ describe('checkJobSpec', () => {
     [{ command: ['x'], services: [{ image: 'postgres' }] }, 'services'],
     [{ command: ['x'], network: 'none' }, 'network'],
     [{ command: ['x'], network: 'none', isolation: 'process' }, 'network'],
+    [{ command: ['x'], network: 'none', reuse: { system: 'a' } }, 'network'],
+    [{ command: ['x'], network: 'none', reuse: {}, isolation: 'process' }, 'network'],
     [{ command: [], isolation: 'sandbox' }, 'command'],
   ])('refuses fields that contradict each other: %j', (input, field) => {
     expect(() => checkJobSpec(input)).toThrow(refusal('invalidRequest', field));
+  });
+
+  it('takes the network from a job that gets a sandbox for reuse', () => {
+    expect(checkJobSpec({ command: ['x'], network: 'none', reuse: {} })).toMatchObject({ network: 'none' });
   });
 
   it.each([
