@@ -680,6 +680,22 @@ describe('reuse', needs('sandboxes'), () => {
     expect((await pipeline(path)).ran).toEqual(['emptied', 'nested', 'percent', 'total', 'braces', 'kid > hooked']);
   });
 
+  it('replaces the result of a job whose script names the settings for newer results', async () => {
+    const { pipeline } = await team();
+    const script = 'echo set QUORATE_REUSE_FRESH or QUORATE_REUSE_MAX_AGE';
+    const config = JSON.stringify({ job: { variables: { QUORATE_INPUTS: 'a' }, script } });
+    const { path } = await projectFolder({ '.gitlab-ci.yml': config, a: '1' });
+    await pipeline(path);
+    const fresh = await pipeline(
+      path,
+      '--variable',
+      'QUORATE_REUSE_FRESH=true',
+      '--variable',
+      'QUORATE_REUSE_MAX_AGE=1d',
+    );
+    expect((await pipeline(path)).jobs[0]!.reuse).toMatchObject({ state: 'hit', job: fresh.jobs[0]!.id });
+  });
+
   it('does not bring back a result of the other section when a later run is deleted', async () => {
     const { client, pipeline } = await team();
     const config = JSON.stringify({ job: { variables: { QUORATE_INPUTS: 'a' }, script: 'cat a' } });

@@ -23,7 +23,9 @@ const PARENT_SYSTEM = 'QUORATE_REUSE_PARENT_SYSTEM';
 const FRESH = 'QUORATE_REUSE_FRESH';
 /** The variable with the hashes of `cache:key:files`, which puts those files into the key even if they are not listed. */
 const CACHE_KEYS = 'QUORATE_CACHE_KEYS';
-const SETTINGS: ReadonlySet<string> = new Set([INPUTS, MAX_AGE, PARENT_MAX_AGE, SYSTEM, PARENT_SYSTEM, FRESH]);
+/** No job gets these settings. They would change its key, and its result would not replace the earlier one. */
+const OUTSIDE_KEY: ReadonlySet<string> = new Set([MAX_AGE, PARENT_MAX_AGE, FRESH]);
+const SETTINGS: ReadonlySet<string> = new Set([INPUTS, SYSTEM, PARENT_SYSTEM, ...OUTSIDE_KEY]);
 
 /** Matches the predefined variables that describe the commit, the pipeline or the user who started it. */
 const OF_EVENT =
@@ -108,7 +110,7 @@ export function declaredInputsOf(
     },
     listedVariables: namesWith(''),
     definedVariables: new Set(defined.map(({ key }) => key)),
-    withheldVariables: new Set(namesWith('!')),
+    withheldVariables: new Set([...namesWith('!'), ...OUTSIDE_KEY]),
   };
 }
 
@@ -265,8 +267,11 @@ function textsOf({ preGetSourcesScript, steps, afterScript, image, services, art
     ...steps.flat(),
     ...afterScript,
     ...files,
-    ...containers.flatMap(({ name, entrypoint, user }) => [name, ...(entrypoint ?? []), user ?? '']),
-    ...services.flatMap(({ command, variables }) => [...(command ?? []), ...variables.map(({ value }) => value)]),
+    ...containers.flatMap(({ name, entrypoint, user, platform }) =>
+      [name, entrypoint, user, platform].flatMap((text) => text ?? []),
+    ),
+    ...services.flatMap(({ aliases, command }) => [...aliases, ...(command ?? [])]),
+    ...services.flatMap(({ variables }) => variables.map(({ value }) => value)),
   ];
 }
 
