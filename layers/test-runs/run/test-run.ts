@@ -356,14 +356,14 @@ function checkLostTests(run: TestRun, results: RunResults, history: SuiteHistory
 }
 
 /**
- * Returns a hash of what selects the tests of a run. Only runs with equal hashes are compared, because another command
- * or other filters are meant to have other tests.
+ * Returns a hash of what selects the tests of a run. Only runs with equal hashes are compared, because another command,
+ * other filters or another list of inputs are meant to have other tests.
  */
-function selectionOf({ settings }: TestRun): string {
+function selectionOf({ settings, job }: TestRun): string {
   const { command, list, patterns, marathonFilters, poolBy, android } = settings;
-  return shortHash(
-    JSON.stringify([command, list, patterns, marathonFilters, poolBy, android?.outputs, android?.listingArgs]),
-  );
+  const chosen = [command, list, patterns, marathonFilters, poolBy, android?.outputs, android?.listingArgs];
+  // Without a list, the hash must stay the one that earlier versions have stored in the history.
+  return shortHash(JSON.stringify([...chosen, ...(job?.spec.inputs?.only ?? [])]));
 }
 
 function projectRequestOf(run: TestRun, signal: AbortSignal): ProjectFilesRequest {

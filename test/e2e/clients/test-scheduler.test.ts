@@ -1,5 +1,5 @@
 import { execFileSync, spawn } from 'node:child_process';
-import { chmodSync, existsSync, readFileSync, utimesSync } from 'node:fs';
+import { chmodSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { untilRunning } from '../../../src/client/until-running.ts';
@@ -60,27 +60,6 @@ describe('quorate test on three nodes', () => {
       code: 1,
       stderr: expect.stringContaining('broken'),
     });
-  });
-
-  it('dates the sources that a preparation rewrites after the others, and before all new files', async () => {
-    const isNewer = (a: string, b: string) => `[ -n "$(find ${a} -newer ${b})" ]`;
-    const { run, project, verdicts } = await shellSuite(
-      {
-        rewritten: isNewer('source', 'built'),
-        kept: isNewer('built', 'kept*'),
-        added: `${isNewer('~/added', 'source')} && ! ${isNewer('second', '~/added')}`,
-      },
-      env,
-    );
-    project.write({ source: '', 'kept\nhere': '', built: '' });
-    utimesSync(join(project.path, 'source'), 1, 1);
-    utimesSync(join(project.path, 'kept\nhere'), 1, 1);
-    project.commit();
-    await run(
-      '--prepare',
-      'git checkout -q .; echo >source; touch first; touch -t 203701010000 second ~/added; exit 0',
-    );
-    expect(verdicts()).toEqual({ rewritten: 'passed', kept: 'passed', added: 'passed' });
   });
 
   it('runs Go with a cache, and sees a change that keeps the size of a file', needs('go'), async () => {

@@ -1,6 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { basename, dirname, join, normalize } from 'node:path';
 import { split } from 'shlex';
+import { z } from 'zod';
+import { parseJsonOrNull } from '../../../../src/base/parse-json.ts';
 import type { ProjectFiles } from './project-files.ts';
 
 // This file decides what the result of `--prepare` depends on. An unknown command is assumed to read any source file.
@@ -32,6 +34,28 @@ const PLAIN_BACKEND =
 /** Matches the settings with which even an editable installation compiles, generates or copies something. */
 const BUILDS =
   /^\s*(?:dynamic|build|script|ext-modules|cmdclass)\s*=|hooks|force-include|shared-|data-files|external-data|ext-modules|cmdclass|setuptools[-_](?:scm|rust)|poetry\.build|file:|\b(?:path|workspace)\s*=/m;
+const PackagePrograms = z.object({ bin: z.union([z.string(), z.record(z.string(), z.string())]) });
+
+/**
+ * Returns the sources to which an installation refers only if they exist: the programs of Node.js packages, and the
+ * modules at the top of Python projects.
+ */
+export function linkedSources(project: Project): readonly string[] {
+  const programs = new Set(named(project, /^package\.json$/).flatMap((path) => programsOf(path, project)));
+  const folders = [project.cwd, ...named(project, /^pyproject\.toml$/).map((path) => dirname(path))];
+  const tops = new Set(folders.flatMap((folder) => [join(folder), join(folder, 'src')]));
+  const isModule = (path: string): boolean => {
+    const module = basename(path) === '__init__.py' ? dirname(path) : path;
+    return path.endsWith('.py') && !basename(module).startsWith('test_') && tops.has(dirname(module));
+  };
+  const paths = project.sources.map(({ path }) => path);
+  return paths.filter((path) => programs.has(path) || isModule(path)).toSorted();
+}
+
+function programsOf(manifest: string, project: Project): readonly string[] {
+  const { bin = {} } = PackagePrograms.safeParse(parseJsonOrNull(read(project, manifest) ?? '')).data ?? {};
+  return (typeof bin === 'string' ? [bin] : Object.values(bin)).map((path) => join(dirname(manifest), path));
+}
 
 /**
  * Returns the files whose contents decide the result of a script that only installs dependencies, relative to the root.

@@ -49,7 +49,7 @@ export interface ProjectFiles {
   readonly sources: readonly ScannedEntry[];
   /** The paths of the sources that git ignores. */
   readonly ignored: ReadonlySet<string>;
-  /** The folders `.git` of the project and its submodules, relative to `root`, and whether `--include` names them. */
+  /** The folders `.git` of the project and the repositories in it, relative to `root`, and whether `--include` names them. */
   readonly repositories: readonly { readonly path: string; readonly isIncluded: boolean }[];
   /** Folders such as `node_modules`, relative to `root`, which workers may share. Each may be a link to the folder. */
   readonly dependencies: readonly string[];

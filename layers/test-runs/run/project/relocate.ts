@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { shellCode } from '../../../../src/base/shell-code.ts';
 import { quote } from '../../../../src/base/text.ts';
 import type { WorkerSettings } from '../settings/settings.ts';
@@ -91,17 +92,19 @@ export function timesScript(
  * Returns a shell script that runs a preparation, and then adds the sources that it has rewritten to the result of
  * `timesScript`. `$_work` must be the work folder.
  */
-export function recordingTimes(preparation: string): string {
+export function recordingTimes(preparation: string, { repositories }: Pick<ProjectFiles, 'repositories'>): string {
   // With the index of another machine, `git checkout .` would write all files again.
-  const update = 'git update-index -q --refresh';
-  const refresh = `(cd "$_work"/${PROJECT} && [ -e .git ] && { ${update}; git submodule foreach --recursive '${update}; :'; }) >/dev/null 2>&1`;
+  const refresh = repositories.map(({ path }) => {
+    const folder = quote(`${PROJECT}/${dirname(path)}`);
+    return `(cd "$_work"/${folder} && [ -e .git ] && git update-index -q --refresh) >/dev/null 2>&1`;
+  });
   // The times of files can lag behind the clock.
   const begin = '_began=$(($(date +%s) - 1))';
   const record = `_record_times ${TIMES_SCRIPT_FILE} $_began && printf '%s\\n' ${quote(SET_TIMES)}`;
   const next = '"$QUORATE_TEST_IN/next-times"';
   const replace = `{ cat ${TIMES_SCRIPT_FILE} && ${record}; } >${next} && mv -f ${next} ${TIMES_SCRIPT_FILE}`;
   const failure = `{ echo 'quorate: the times of the prepared files could not be recorded'; false; }`;
-  return [refresh, begin, preparation, RECORD_TIMES, `cd "$_work" && ${replace} || ${failure}`].join('\n');
+  return [...refresh, begin, preparation, RECORD_TIMES, `cd "$_work" && ${replace} || ${failure}`].join('\n');
 }
 
 function literal(text: string): string {

@@ -48,7 +48,7 @@ export async function prepareInputs(request: InputsRequest): Promise<string> {
 async function runPreparation(request: InputsRequest, preparation: PrepareScript): Promise<string> {
   const { client, sources, template, files, signal } = request;
   const prepare = async (script: string, from: string): Promise<string> =>
-    (await runJob(request, preparingStep(script, files), from)).root;
+    (await runJob(request, preparingStep(script, request), from)).root;
   // Installing into an uploaded environment also changes and removes files. The cache holds only added files, so
   // it is not used.
   if (files.corrections.environments.length > 0) return prepare(preparation.script, sources);
@@ -65,7 +65,7 @@ async function runPreparation(request: InputsRequest, preparation: PrepareScript
       : await retryRequest(() => client.names.find(name).catch(nullOn('notFound')), signal);
   const withSources = (added: string): Promise<string> => combineTrees(client, added, sources, 'keep');
   if (cached !== null) return retryRequest(() => withSources(cached.digest), signal);
-  const { root: whole, hasLostProcess } = await runJob(request, preparingStep(preparation.script, files), sources);
+  const { root: whole, hasLostProcess } = await runJob(request, preparingStep(preparation.script, request), sources);
   // Package managers ignore the failure of an optional package, even if it was killed for memory.
   if (hasLostProcess) return whole;
   return retryRequest(async () => {
@@ -75,11 +75,13 @@ async function runPreparation(request: InputsRequest, preparation: PrepareScript
   }, signal);
 }
 
-function preparingStep(script: string, files: SiteRequest['files']): TestStep {
+function preparingStep(script: string, { files, job }: Pick<SiteRequest, 'files' | 'job'>): TestStep {
   const { afterPreparing } = files;
   const own = `(eval ${quote(script)}) || exit`;
   const whole = afterPreparing === '' ? own : `${own}\n{ ${afterPreparing}\n} || exit`;
-  return { script: inputsOfPreparation(script, files) === null ? recordingTimes(whole) : whole };
+  // In a job that lists its inputs, earlier builds count as sources. Elsewhere, new times could change right results.
+  const needsTimes = job?.spec.inputs?.only !== undefined && inputsOfPreparation(script, files) === null;
+  return { script: needsTimes ? recordingTimes(whole, files) : whole };
 }
 
 async function runJob(

@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { join, relative, resolve } from 'node:path';
 import type { JobView } from '../../../../src/api/views/views.ts';
 import type { Framework } from '../frameworks/common/framework.ts';
-import { inputsOfPreparation } from '../project/preparation.ts';
+import { inputsOfPreparation, linkedSources } from '../project/preparation.ts';
 import type { ProjectFilesRequest } from '../project/project-files.ts';
 import type { RunSecrets } from '../project/run-secrets.ts';
 import type { WorkFolderRequest } from '../project/work-folder.ts';
@@ -22,14 +22,12 @@ export interface SiteRequest extends ProjectFilesRequest, WorkFolderRequest, Pic
   readonly cleanup: AsyncDisposableStack;
 }
 
-const TOP_MODULE = /^(?:src\/)?(?!test_)\w+(?:\/__init__)?\.py$/;
-
 /**
  * Returns the cache key of a preparation, or null if its result may contain sources, so that it must run every time.
  * @param environment what else its result depends on
  */
 export async function keyOfPreparation(
-  { folder, suite, files }: Pick<SiteRequest, 'folder' | 'suite' | 'files'>,
+  { folder, suite, files, job }: Pick<SiteRequest, 'folder' | 'suite' | 'files' | 'job'>,
   { script, lockFiles }: PrepareScript,
   environment: unknown,
 ): Promise<string | null> {
@@ -37,9 +35,9 @@ export async function keyOfPreparation(
   if (inputs === null) return null;
   const paths = [...inputs, ...lockFiles.map((path) => relative(files.root, resolve(folder, path)))].toSorted();
   const hashes = await Array.fromAsync(paths, async (path) => hash('sha256', await readFile(join(files.root, path))));
-  // An editable installation lists the packages and modules at the top of its project, so their names are in the key.
-  const modules = files.sources.map(({ path }) => path).filter((path) => TOP_MODULE.test(relative(files.cwd, path)));
   const { cwd, dependencies, env } = files;
-  const key = [suite, script, environment, paths, hashes, modules.toSorted(), cwd, dependencies, env];
+  // A job that lists its inputs has only a part of the project, so its installation may be incomplete for others.
+  const listed = job?.spec.inputs?.only;
+  const key = [suite, script, environment, paths, hashes, linkedSources(files), cwd, dependencies, env, listed];
   return hash('sha256', JSON.stringify(key)).slice(0, 32);
 }

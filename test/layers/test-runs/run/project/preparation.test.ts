@@ -1,6 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { folderRepository } from '../../../../../node/client/folder-repository.ts';
-import { dividePreparation, inputsOfPreparation } from '../../../../../layers/test-runs/run/project/preparation.ts';
+import {
+  dividePreparation,
+  inputsOfPreparation,
+  linkedSources,
+} from '../../../../../layers/test-runs/run/project/preparation.ts';
 import { projectFolder } from '../../../../support/workloads/project-folder.ts';
 
 const EDITABLE = `python3 -m venv .venv && .venv/bin/pip install -e ".[test]"`;
@@ -15,6 +19,18 @@ async function inputsOf(script: string, files: Readonly<Record<string, string>>)
 }
 
 describe('a preparation', () => {
+  it('depends on which programs and top modules exist', async () => {
+    const linked = ['a/cli.js', 'b/bin/b.js', 'lib/src/pack/__init__.py', 'top.py'];
+    const others = ['a/other.js', 'lib/pyproject.toml', 'lib/src/pack/inner.py', 'test_top.py'];
+    const { path: root } = await projectFolder({
+      'a/package.json': JSON.stringify({ bin: './cli.js' }),
+      'b/package.json': JSON.stringify({ bin: { b: 'bin/b.js', absent: 'bin/absent.js' } }),
+      'broken/package.json': '{',
+      ...Object.fromEntries([...linked, ...others].map((path) => [path, ''])),
+    });
+    expect(linkedSources({ root, cwd: '', sources: await folderRepository(root).entries() })).toEqual(linked);
+  });
+
   it.each([
     ['npm ci && npm run build && npm i', { install: 'npm ci', rest: 'npm run build && npm i' }],
     [
