@@ -120,6 +120,7 @@ export class EventIntake {
     const { repositoryHeads, repositoryEvents } = this.#tables;
     const forge = this.#context.forges.clientOf(repository);
     const { replica } = this.#context;
+    const head = repositoryHeads.get(headKey(event));
     if (event.cause === 'delivery' && isChangedTag(replica.state, repository, event.ref, event.commit)) {
       const { commits } = await forge.listRefs(['refs/tags/'], signal);
       const tags = new Map(Array.from(commits, ([ref, commit]) => [ref, { commit }]));
@@ -127,10 +128,10 @@ export class EventIntake {
       if (reason !== null) {
         // The comparison records these tags, so that a later tag starts its pipeline again.
         this.#pollAt = -Infinity;
-        return await this.#advance(event, null, { kind: 'end', stage: { kind: 'ignored', reason }, isRefGone: false });
+        const step = { kind: 'end', stage: { kind: 'ignored', reason }, isRefGone: false } as const;
+        return await this.#advance(event, head?.event ?? null, step);
       }
     }
-    const head = repositoryHeads.get(headKey(event));
     const seen = await lookAtRef(forge, repository, event, signal);
     const ofCommit = repositoryEvents.by.commit.of(commitKey(event)).from();
     const previous = repositoryEvents.get(head?.event ?? '');
@@ -251,7 +252,8 @@ export class EventIntake {
     signal: AbortSignal,
   ): Promise<boolean> {
     if (trust !== 'protected' || event.isApproved || !isOfForge(event) || isDeliveredPush(event)) return false;
-    if (head?.commit === commit) return head.isDoubted === true;
+    if (head?.isDoubted) return true;
+    if (head?.commit === commit) return false;
     if (head !== undefined)
       return !(await this.#context.forges.clientOf(repository).contains(commit, head.commit, signal));
     // Gitea lets every writer rename a branch to a protected name, and then delivers no push.

@@ -77,8 +77,8 @@ async function lookAtPullRequest(forge: ForgeClient, number: number, signal: Abo
 }
 
 /**
- * Returns where a pull request is, or null if it has no commit. It counts as one of the repository only if a branch
- * there has its commit, because Gitea lets every reader open one with a push to `refs/for/`.
+ * Returns where a pull request is, or null if it has no commit. It counts as one of the repository only if its branch
+ * is there, and then has the commit of that. Gitea lets every reader open one with a push to `refs/for/`.
  * @param commits the commits of the repository's branches
  */
 export function positionOfPullRequest(request: PullRequest, commits: ReadonlyMap<string, string>): RefPosition | null {

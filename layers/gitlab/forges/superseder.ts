@@ -53,12 +53,13 @@ export class Superseder {
       const found = repositoryEvents.get(event);
       return found?.repository === this.#id && isOfForge(found) ? found.ref : null;
     };
+    const ref = refOf(newer);
+    // The repository may have been disconnected since the pipeline was listed.
+    if (ref === null) return [];
     return pipelines.by.status
       .of('running')
       .from()
-      .filter(
-        (other) => (other.sequence ?? 0) < (newer.sequence ?? 0) && other.epoch === 0 && refOf(other) === refOf(newer),
-      )
+      .filter((other) => (other.sequence ?? 0) < (newer.sequence ?? 0) && other.epoch === 0 && refOf(other) === ref)
       .toArray();
   }
 }

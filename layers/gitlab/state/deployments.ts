@@ -24,3 +24,16 @@ export function noteDeployment(changes: ChangeSet, { id: job, spec, plan, state,
   const limits = { ofProject: LIMITS.deployments, shared: 'allDeployments' } as const;
   putNewest(changes, deployments, { ...deployment, ...(localChanges && { localChanges }) }, deploymentKey, limits);
 }
+
+/** Moves the deployments of a repository to its new name. Of two to one environment, the later one stays. */
+export function renameDeployments(changes: ChangeSet, project: string, earlier: string, repository: string): void {
+  const { deployments } = changes.state.of(GitlabTables);
+  for (const deployment of deployments.by.project.of(project).from().toArray()) {
+    if (deployment.repository !== earlier) continue;
+    changes.put(deployments, deploymentKey(deployment), null);
+    const renamed = { ...deployment, repository };
+    const other = deployments.get(deploymentKey(renamed));
+    if (other === undefined || other.endedAt < renamed.endedAt)
+      changes.put(deployments, deploymentKey(renamed), renamed);
+  }
+}

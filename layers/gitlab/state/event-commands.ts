@@ -56,6 +56,7 @@ import {
   baseOfPush,
   EVENT_ENDS,
   type EventWithRef,
+  hasStatus,
   isOfForge,
   pageOfEvent,
   type RepositoryEvent,
@@ -168,10 +169,12 @@ function addEvent(changes: ChangeSet, id: string, event: NewEvent): CommandResul
   // Any reader can cause deliveries by editing a pull request. Of two equal ones, the second has not been examined yet.
   const isEqual = ({ cause, ref, commit }: RepositoryEvent): boolean =>
     cause === 'delivery' && ref === event.ref && commit === event.commit;
-  if (event.cause === 'delivery' && repositoryEvents.by.received.of(id).from().filter(isEqual).toArray().length >= 2)
-    return DONE;
+  const received = repositoryEvents.by.received.of(id).from().toArray();
+  if (event.cause === 'delivery' && received.filter(isEqual).length >= 2) return DONE;
+  // Restarted events must not keep new ones from making their commits pending. Each ref has few of those.
+  const backlog = received.filter((one) => !hasStatus(one));
   const limit = { name: 'repositoryBacklog', value: LIMITS.repositoryBacklog };
-  if (event.stage.kind === 'received' && repositoryEvents.by.received.of(id).size >= limit.value)
+  if (event.stage.kind === 'received' && backlog.length >= limit.value)
     return refuseOver('tooManyRequests', limit, `${limit.value} events of the repository wait (${limit.name})`);
   const { at: createdAt, index: sequence } = changes.now;
   putEvent(changes, { ...event, repository: id, project: repository.project, createdAt, sequence });
@@ -266,8 +269,10 @@ export const advanceRepositoryEvent = defineLogCommand({
           abandonEvent(changes, waiting, step.stage.reason);
           endApprovalOfBranch(changes, head);
         }
-        // A delivery for a change that is already known may come from a forge that was restored with older statuses.
-        if (step.stage.kind === 'ignored' && !step.isRefGone) checkStatusesAgain(changes, waiting);
+        // The failure of a ref that is gone may no longer count. A delivery for a change that is already known may come
+        // from a forge that was restored with older statuses.
+        if (step.isRefGone || step.stage.kind === 'ignored')
+          checkStatusesAgain(changes, waiting && repositoryEvents.get(waiting.id));
         endEvent(changes, repository, { ...event, ref }, step.stage);
         return DONE;
       case 'awaitApproval':
@@ -308,9 +313,10 @@ function acceptEvent(
   const { repositoryHeads } = changes.state.of(GitlabTables);
   const { commit } = position;
   const earlier = repositoryHeads.get(headKey(received));
-  // An event of the forge waits for room in its project. It is accepted first, so that its commit is pending meanwhile.
-  const noRoom = step.kind === 'prepare' && isOfForge(received) ? refuseMoreJobs(changes.state, repository) : null;
-  if (noRoom !== null && earlier?.event === received.id) return noRoom;
+  // An event of the forge waits for room in a full queue. It is accepted first, so that its commit is pending meanwhile.
+  const refusal = step.kind === 'prepare' && isOfForge(received) ? refuseMoreJobs(changes.state, repository) : null;
+  const mustWait = refusal?.code === 'queueFull';
+  if (mustWait && earlier?.event === received.id) return refusal;
   const before = baseOfPush(received, earlier, waiting, position);
   const event = { ...received, commit, sequence: changes.now.index, ...(before !== undefined && { before }) };
   if (isOfForge(event)) {
@@ -325,7 +331,7 @@ function acceptEvent(
     putEvent(changes, { ...event, stage: { kind: 'needsApproval' } });
     return DONE;
   }
-  if (noRoom !== null) {
+  if (mustWait) {
     putEvent(changes, { restartedBy: SYSTEM.id, ...event, stage: { kind: 'received' } });
     return DONE;
   }

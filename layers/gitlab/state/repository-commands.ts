@@ -41,6 +41,7 @@ import {
 } from '../rules/forges/repository.ts';
 import { isOfForge, type RepositoryEvent } from '../rules/forges/repository-event.ts';
 import { isFinished, wokenPipeline } from '../rules/pipelines/pipeline.ts';
+import { renameDeployments } from './deployments.ts';
 import { putPipeline } from './pipelines.ts';
 import { checkStatusesAgain, pipelinesOfProtectedRefs, putEvent, withdrawTrust } from './repository-events.ts';
 import { OWNER_ENDED } from './repository-problem.ts';
@@ -106,7 +107,10 @@ export const connectRepository = defineLogCommand({
       checkStatusesAgain(changes, repositoryEvents.get(event ?? ''));
     if (canonicalJson(known.settings) !== canonicalJson(given.settings))
       prepareAgain(changes, known, caller, 'waiting');
-    if (known.url !== given.url) prepareProjectAgain(changes, known.project, caller);
+    if (known.url !== given.url) {
+      renameRecords(changes, known, nameOfRepository(given));
+      prepareProjectAgain(changes, known.project, caller);
+    }
     return { ok: true, existed: true };
   },
 });
@@ -140,8 +144,19 @@ function prepareAgain(
     const job = event.job === undefined ? undefined : state.jobs.get(event.job);
     if (job === undefined || (jobs === 'waiting' && isLive(job))) continue;
     putEvent(changes, { ...event, restartedBy: by.id, stage: { kind: 'received' } });
-    cancelWithChildren(changes, job.id, 'new settings of its repository');
+    cancelWithChildren(changes, job.id, 'a change of a connected repository');
   }
+}
+
+/** Gives the pipelines and deployments of a repository its new name, which their later jobs use for resource groups. */
+function renameRecords(changes: ChangeSet, known: Repository, name: string): void {
+  const { repositoryEvents, pipelines } = changes.state.of(GitlabTables);
+  for (const { stage } of repositoryEvents.by.repository.of(known.id).from()) {
+    const pipeline = stage.kind === 'started' ? pipelines.get(stage.pipeline) : undefined;
+    if (pipeline !== undefined)
+      changes.put(pipelines, pipeline.id, { ...pipeline, repository: name, index: changes.now.index });
+  }
+  renameDeployments(changes, known.project, nameOfRepository(known), name);
 }
 
 /** Repeats all preparations of a project, whose jobs have an outdated list of its repositories. */

@@ -60,6 +60,24 @@ describe(
       await waitUntil('the failure', status, { timeoutMs: 120_000 });
     });
 
+    it('deploys in the resource group of its renamed repository', async () => {
+      const deploy = { script: 'true', environment: 'production', resource_group: 'live' };
+      const repo = await connectNew(cluster(), gitea, 'before', { deploy });
+      const commit = repo.push('release', { more: '' });
+      expect(await repo.verdictOf(commit)).toBe('success');
+      await gitea.ask(`PATCH /repos/${repo.name}`, { name: 'after' });
+      const token = await gitea.createToken('after');
+      const connected = await repo.quorate(['repo', 'connect', `${gitea.url}/dev/after`, '--json'], `${token}\n`);
+      expect(connected.code, connected.stderr).toBe(0);
+      const deployments = await repo.client.call('GET /v1/deployments', { query: { project: 'before' } });
+      expect(deployments.items).toMatchObject([{ repository: 'dev/after' }]);
+      const { id } = (await repo.client.pipelines.list({ commit })).items[0]!;
+      const retried = await repo.quorate(['pipeline', 'retry', 'deploy', id]);
+      expect(retried.code, retried.stderr).toBe(0);
+      const [last] = (await repo.client.jobs.list({ group: id })).items;
+      expect(last!.spec.resourceGroup).toBe('dev/after/live');
+    });
+
     it('runs its pull request from before the connection once another branch gets it', async () => {
       const review = { script: 'false', only: ['merge_requests'] };
       const repo = await connectNew(cluster(), gitea, 'earlier', { build: { script: 'true' }, review });
@@ -386,6 +404,51 @@ describe(
       await repo.client.jobs.delete(items[0]!.job);
       const played = await repo.quorate(['pipeline', 'play', 'gate', id]);
       expect(played.stdout + played.stderr).toContain('has begun or waits to deploy to live');
+    });
+
+    it('is not deployed over a newer one after its forge has moved', async () => {
+      const gate = { script: 'true', rules: [{ exists: ['held'], when: 'manual' }], allow_failure: false };
+      const deploy = { stage: 'deploy', environment: 'live', script: 'true' };
+      const repo = await connectNew(cluster(), gitea, 'moving', { gate, deploy });
+      const older = repo.push('main', { held: '' });
+      const isBlocked = async () =>
+        (await repo.client.pipelines.list({ commit: older, status: 'manual' })).items[0] ?? null;
+      const { id } = await waitUntil('the older pipeline', isBlocked, { timeoutMs: 120_000 });
+      expect((await repo.quorate(['repo', 'disconnect', repo.name, '--force'])).code).toBe(0);
+      const admin = await cluster().client(...cluster().nodes);
+      await admin.pipelines.changeSettings({ project: 'moving', allowHosts: ['localhost'] });
+      const moved = `${gitea.url.replace('127.0.0.1', 'localhost')}/${repo.name}`;
+      const token = await gitea.createToken('moved');
+      const connected = await repo.quorate(['repo', 'connect', moved, '--cpu', '0.1', '--json'], `${token}\n`);
+      expect(connected.code, connected.stderr).toBe(0);
+      repo.copy.git('rm', 'held');
+      expect(await repo.verdictOf(repo.push('main', {}))).toBe('success');
+      const played = await repo.quorate(['pipeline', 'play', 'gate', id]);
+      expect(played.stdout + played.stderr).toContain('has begun or waits to deploy to live');
+    });
+
+    it('plans a child with the present variables, and the private ones of its trigger job', async () => {
+      const variables = { TO: '$HOST', URL: 'db://$DB' };
+      const trigger = { include: 'child.yml', strategy: 'depend' };
+      const repo = await connectNew(cluster(), gitea, 'forwards', {
+        kid: { when: 'manual', allow_failure: false, environment: 'live', variables, trigger },
+        unnamed: { when: 'manual', environment: '$DB', script: 'true' },
+      });
+      const set = (...setVariables: { key: string; value: string; private?: true; scope?: string }[]) =>
+        repo.client.pipelines.changeSettings({ project: 'forwards', setVariables });
+      await set(
+        { key: 'HOST', value: 'old' },
+        { key: 'DB', value: 'for-staging', private: true },
+        { key: 'DB', value: 'for-production', private: true, scope: 'live' },
+      );
+      const script = 'test "$TO $URL $DB" = "new db://for-production for-staging"';
+      const commit = repo.push('main', { 'child.yml': JSON.stringify({ check: { script } }) });
+      const isBlocked = async () => (await repo.client.pipelines.list({ commit, status: 'manual' })).items[0] ?? null;
+      const { id } = await waitUntil('the pipeline', isBlocked, { timeoutMs: 120_000 });
+      await set({ key: 'HOST', value: 'new' });
+      const played = await repo.quorate(['pipeline', 'play', 'kid', id]);
+      expect(played.code, played.stdout + played.stderr).toBe(0);
+      expect((await repo.quorate(['pipeline', 'play', 'unnamed', id])).stdout).toContain('DB is private, so it cannot');
     });
 
     it('runs no commit of another repository that has taken its name', async () => {

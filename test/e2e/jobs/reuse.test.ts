@@ -433,11 +433,15 @@ describe('reuse', needs('sandboxes'), () => {
       check: job('test', '$CI_COMMIT_REF_SLUG', 'pull'),
       again: job('test', '$CI_JOB_NAME', 'pull-push'),
       mistyped: job('test', '$CI_JOB_NAME_$CI_COMMIT_REF_SLUG', 'pull-push'),
+      fallback: {
+        ...job('test', '$CI_JOB_NAME', 'pull'),
+        variables: { QUORATE_INPUTS: 'a', CACHE_FALLBACK_KEY: 'main' },
+      },
     });
     const { path, commit } = await projectFolder({ '.gitlab-ci.yml': config, a: '1' });
     commit();
     await pipeline(path);
-    expect((await pipeline(path)).ran).toEqual(['install', 'check', 'mistyped']);
+    expect((await pipeline(path)).ran).toEqual(['install', 'check', 'mistyped', 'fallback']);
   });
 
   it('keeps no result of a job whose after_script has failed', async () => {
@@ -526,6 +530,39 @@ describe('reuse', needs('sandboxes'), () => {
     const { stdout } = await quorate('pipeline', 'run', '-C', path, '--cpu', '0.1', '--json');
     const played = await quorate('pipeline', 'play', 'kid > gate', JSON.parse(stdout).pipeline.id, '-C', path);
     expect(played.code, played.stdout).toBe(0);
+  });
+
+  it('dates the sources that a preparation rewrites after the others, and before all new files', async () => {
+    const { pipeline } = await team();
+    const isNewer = (a: string, b: string) => `[ -n "$(find ${a} -newer ${b})" ]`;
+    const prepare = 'git checkout -q .; echo >source; touch first; touch -t 203701010000 second ~/added; exit 0';
+    const script = [
+      'touch -t 200101010000 source kept*',
+      `quorate test --prepare '${prepare}' --list 'ls t' -- sh t/{test}`,
+    ];
+    const { path, commit } = await projectFolder({
+      '.gitlab-ci.yml': JSON.stringify({ job: { variables: { QUORATE_INPUTS: '** .git' }, script } }),
+      't/rewritten': isNewer('source', 'built'),
+      't/kept': isNewer('built', 'kept*'),
+      't/added': `${isNewer('~/added', 'source')} && ! ${isNewer('second', '~/added')}`,
+      source: '',
+      'kept\nhere': '',
+      built: '',
+    });
+    commit();
+    await pipeline(path);
+  });
+
+  it('compares a test run only with those of the same list of inputs', async () => {
+    const { pipeline } = await team();
+    const script = "quorate test --max-skipped 0 --list 'ls */*.sh' -- sh {test}";
+    const config = JSON.stringify({
+      whole: { stage: 'build', script },
+      part: { variables: { QUORATE_INPUTS: 'a' }, script },
+    });
+    const { path, commit } = await projectFolder({ '.gitlab-ci.yml': config, 'a/one.sh': '', 'b/two.sh': '' });
+    commit();
+    expect((await pipeline(path)).ran).toEqual(['whole', 'part']);
   });
 
   it('gives the retry of a test run only the passed tests of one with the same variables', async () => {

@@ -143,9 +143,12 @@ function fetchedRefs(
   { CI_PIPELINE_ID: id, CI_COMMIT_TAG: tag, CI_COMMIT_BRANCH: branch, ...event }: VariableValues,
   depth: number,
 ): readonly string[] {
-  // With all branches, a merge request also gets its source branch. That of a fork could hide the target.
+  // With all branches, a merge request also gets its source branch. That of a fork must not hide one that jobs compare with.
+  const source = event['CI_MERGE_REQUEST_SOURCE_BRANCH_NAME'];
   const isOfFork = event['CI_MERGE_REQUEST_SOURCE_PROJECT_PATH'] !== event['CI_MERGE_REQUEST_PROJECT_PATH'];
-  const pushed = branch || (depth === 0 && !isOfFork && event['CI_MERGE_REQUEST_SOURCE_BRANCH_NAME']);
+  const hidesBase =
+    isOfFork && [event['CI_MERGE_REQUEST_TARGET_BRANCH_NAME'], event['CI_DEFAULT_BRANCH']].includes(source);
+  const pushed = branch || (depth === 0 && !hidesBase && source);
   return [
     `refs/pipelines/${id}`,
     ...(tag ? [`refs/tags/${tag}`] : []),

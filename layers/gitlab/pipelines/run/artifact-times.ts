@@ -10,7 +10,7 @@ export interface ArtifactProducer {
   /** See `depthsOf`. */
   readonly depth: number;
   readonly endedAt: number;
-  /** When the job became due, if a user or a delay has decided that and not the jobs before it. Otherwise null. */
+  /** When the job became due, if a user has decided that and not the jobs before it. Otherwise null. */
   readonly outOfTurnAt: number | null;
   readonly isReused: boolean;
   /** Whether it has listed the modes of its artifacts apart from their times, as it does from level 6. */
@@ -19,7 +19,7 @@ export interface ArtifactProducer {
 
 /**
  * Returns the depth of each job by its full name. A job is deeper than those that it waits for, and than the trigger
- * job above it. So the depths order the jobs, but do not depend on how long they take.
+ * job above it. A delay adds its milliseconds. So the depths order the jobs, but do not depend on how long they take.
  */
 export function depthsOf({ jobs }: PipelineState, above = 0): ReadonlyMap<string, number> {
   const named = new Map(jobs.map((job) => [job.planned.name, job]));
@@ -30,7 +30,8 @@ export function depthsOf({ jobs }: PipelineState, above = 0): ReadonlyMap<string
     const depthOf = (job: PipelineJobState): number =>
       depths.getOrInsertComputed(fullName(job), () => {
         const needed = job.planned.needs?.flatMap((name) => named.get(name) ?? []);
-        const own = 1 + (needed === undefined ? ofEarlierStages : Math.max(above, ...needed.map(depthOf)));
+        const awaited = needed === undefined ? ofEarlierStages : Math.max(above, ...needed.map(depthOf));
+        const own = awaited + 1 + job.planned.startInMs;
         // Later jobs may wait for the child of a trigger job, so that job is as deep as its child.
         const inner = job.child === null ? new Map<string, number>() : depthsOf(job.child, own);
         for (const [name, depth] of inner) depths.set(name, depth);

@@ -5,7 +5,14 @@ import { planPipeline } from '../plan/plan-pipeline.ts';
 import type { PipelinePlan, PlannedJob, PlanningResult, PlanRequest, TriggerJob } from '../plan/plan.ts';
 import { revealPrivate } from '../variables/private-variables.ts';
 import { withCredentials } from '../variables/registry-variables.ts';
-import { rawOnlyIfNeeded, Variables, type GivenVariables, type CiVariable } from '../../rules/job/variables.ts';
+import {
+  inScope,
+  rawOnlyIfNeeded,
+  textOf,
+  Variables,
+  type GivenVariables,
+  type CiVariable,
+} from '../../rules/job/variables.ts';
 import { withReuseSettings } from './job-inputs.ts';
 import { derivedNumericId, type PipelineJobStart } from './job-spec.ts';
 
@@ -17,6 +24,12 @@ export interface ChildConfigSources extends Pick<PlanRequest, 'repository' | 'ot
 }
 
 type Trigger = Pick<PipelineJobStart<TriggerJob>, 'job' | 'path' | 'given' | 'dotenv'>;
+
+/**
+ * Matches the start of the name of a copy. A forwarded value refers to a copy of a private variable that depends on the
+ * environment, because it must have the value of the trigger job in all jobs of the child.
+ */
+const COPY_PREFIX = /^QUORATE_FORWARDED_\d+_/;
 
 /**
  * Plans the child pipeline of a trigger job.
@@ -34,13 +47,13 @@ export async function planChild(
   }
   const variables = variablesOfChild(trigger);
   const root = { kind: 'trigger', include: target.include, position: target.position, readArtifact } as const;
-  const withValues = { ...variables, project: revealPrivate(variables.project, known) };
+  const withValues = variablesForRules(variables, known);
   const { plan, ...planned } = await planPipeline({ ...sources, root, inputs: {}, variables: withValues });
   if (plan === null) throw new Rejection('invalidRequest', `the child pipeline would be empty: ${planned.reason}`);
   return { ...planned, plan, variables };
 }
 
-function variablesOfChild({ job, given, dotenv }: Trigger): GivenVariables {
+function variablesOfChild({ job, path, given, dotenv }: Trigger): GivenVariables {
   const own = withCredentials(Variables.ofJob(given, job, dotenv));
   const { yamlVariables, pipelineVariables } = job.forward;
   const forwarded = [
@@ -53,19 +66,57 @@ function variablesOfChild({ job, given, dotenv }: Trigger): GivenVariables {
     { key: 'CI_PIPELINE_ID', value: derivedNumericId(given, job.name) },
     { key: 'CI_UPSTREAM_PIPELINE_ID', value: own.expand('$CI_PIPELINE_ID') },
   ];
-  const pipeline = withReuseSettings(forwarded, own).flatMap((variable) => forward(variable, own));
-  return { predefined, project: given.project, pipeline };
+  const copies = new Map<string, CiVariable>();
+  const scoped = new Set(given.project.filter(({ scope }) => scope !== undefined).map(({ key }) => key));
+  const keyInChild = (variable: CiVariable): string => {
+    const isCopy = COPY_PREFIX.test(variable.key);
+    if (!isCopy && !(variable.private && scoped.has(variable.key))) return variable.key;
+    const key = isCopy ? variable.key : `QUORATE_FORWARDED_${path.length}_${variable.key}`;
+    copies.set(key, { ...variable, key });
+    return key;
+  };
+  const pipeline = withReuseSettings(forwarded, own).flatMap((variable) => forward(variable, own, keyInChild));
+  return { predefined, project: given.project, pipeline: [...pipeline, ...copies.values()] };
+}
+
+/**
+ * Returns the variables with the private values that are known. Rules expand no references, so a variable that only
+ * refers to a private one is replaced by that.
+ */
+function variablesForRules(variables: GivenVariables, known: readonly CiVariable[]): GivenVariables {
+  const project = revealPrivate(variables.project, known);
+  const forwarded = variables.pipeline.map((variable) => revealCopy(variable, known));
+  const all = new Variables([...inScope(project, null), ...forwarded]);
+  const pipeline = forwarded.map((variable) => {
+    const [first, ...others] = all.partsOf(variable);
+    return typeof first === 'object' && others.length === 0 ? { ...first, key: variable.key } : variable;
+  });
+  return { ...variables, project, pipeline };
+}
+
+/** Does for the copy of a private variable what `revealPrivate` does for the original. */
+function revealCopy(variable: CiVariable, known: readonly CiVariable[]): CiVariable {
+  if (!COPY_PREFIX.test(variable.key)) return variable;
+  const [revealed = variable] = revealPrivate([{ ...variable, key: variable.key.replace(COPY_PREFIX, '') }], known);
+  return { ...revealed, key: variable.key };
 }
 
 /**
  * Returns a variable as the child pipeline gets it, expanded with the values of the parent. References to private and
- * file variables stay, because the child has those too.
+ * file variables stay.
+ * @param keyInChild returns the name under which the child has such a variable
  */
-function forward(variable: CiVariable, own: Variables): readonly CiVariable[] {
+function forward(
+  variable: CiVariable,
+  own: Variables,
+  keyInChild: (variable: CiVariable) => string,
+): readonly CiVariable[] {
   if (variable.raw) return [variable];
+  const parts = own
+    .parts(variable.value)
+    .map((part) => (typeof part === 'string' ? part : { ...part, key: keyInChild(part) }));
   // The parent turns `${HOST_${TARGET}}` into a reference, which the child expands.
-  if (hasNestedReference(variable, own)) return [{ ...variable, value: own.expand(variable.value) }];
-  const parts = own.parts(variable.value);
+  if (hasNestedReference(variable, own)) return [{ ...variable, value: textOf(parts) }];
   if (parts.every((part) => typeof part === 'string'))
     return [rawOnlyIfNeeded({ ...variable, value: parts.join(''), raw: true })];
   // A variable such as `TOKEN: $TOKEN` is not forwarded, because it would shadow the variable that it refers to.

@@ -98,7 +98,7 @@ export class DeploymentOrder {
     const last = items.find((one) => one.environment === shorten(environment) && one.repository === own.repository);
     if (last === undefined || last.commit === own.commit || Date.parse(last.endedAt) < requestedAt) return undefined;
     const other = await client.pipelines.get(last.pipeline).catch(nullOn('notFound'));
-    if (other?.event === undefined || other.origin !== own.origin || !isNewerThan(other, own)) return undefined;
+    if (other === null || !isOfSameRef(other, own) || !isNewerThan(other, own)) return undefined;
     return (await client.jobs.get(last.job).catch(nullOn('notFound'))) === null ? last : undefined;
   }
 
@@ -110,9 +110,9 @@ export class DeploymentOrder {
     const label = [`${ENVIRONMENT_LABELS.name}=${shorten(environment)}`];
     const found: OtherDeployment[] = [];
     for await (const other of this.#pipelinesOfRef(own)) {
-      const { id, event, commit, status } = other;
+      const { id, commit, status } = other;
       const isNewer = isNewerThan(other, own);
-      if (event === undefined || commit === own.commit || (!isNewer && status !== 'running')) continue;
+      if (commit === own.commit || (!isNewer && status !== 'running')) continue;
       for await (const job of client.jobs.all({ group: id, label }))
         // A newer trigger job that waits for the resource group must not interrupt the steps of this deployment.
         if (isDeployment(job) && (hasStarted(job) || (!isInherited && !isFinalView(job))))
@@ -121,14 +121,24 @@ export class DeploymentOrder {
     return found.filter(({ isNewer, job }) => !isNewer || Date.parse(job.submittedAt) > requestedAt);
   }
 
-  async *#pipelinesOfRef({ project, origin }: PipelineView): AsyncGenerator<PipelineView, void> {
-    const query = { project, origin: origin ?? undefined, limit: LIMITS.listMax };
+  async *#pipelinesOfRef(own: PipelineView): AsyncGenerator<PipelineView, void> {
+    const query = { project: own.project, ref: own.ref ?? undefined, limit: LIMITS.listMax };
     for (let cursor: string | null | undefined; cursor !== null;) {
       const page = await this.#run.client.pipelines.list({ ...query, cursor });
-      yield* page.items;
+      yield* page.items.filter((other) => isOfSameRef(other, own));
       cursor = page.nextCursor;
     }
   }
+}
+
+/**
+ * Whether a pipeline is of an event for the same ref. Its `origin` has a hash of the repository at the forge, and one of
+ * the ref. The first changes if the forge moves, but the name of the repository then stays.
+ */
+function isOfSameRef(other: PipelineView, own: PipelineView): boolean {
+  const refOf = ({ origin }: PipelineView): string | undefined => origin?.split('/')[1];
+  if (other.event === undefined) return false;
+  return other.origin === own.origin || (other.repository === own.repository && refOf(other) === refOf(own));
 }
 
 function isNewerThan(one: PipelineView, other: PipelineView): boolean {

@@ -23,7 +23,7 @@ const PARENT_SYSTEM = 'QUORATE_REUSE_PARENT_SYSTEM';
 const FRESH = 'QUORATE_REUSE_FRESH';
 /** The variable with the hashes of `cache:key:files`, which puts those files into the key even if they are not listed. */
 const CACHE_KEYS = 'QUORATE_CACHE_KEYS';
-/** No job gets these settings. They would change its key, and its result would not replace the earlier one. */
+/** A job with a list never gets these settings. They would change its key, and its result would not replace the earlier one. */
 const OUTSIDE_KEY: ReadonlySet<string> = new Set([MAX_AGE, PARENT_MAX_AGE, FRESH]);
 const SETTINGS: ReadonlySet<string> = new Set([INPUTS, SYSTEM, PARENT_SYSTEM, ...OUTSIDE_KEY]);
 
@@ -164,7 +164,10 @@ function findEmptyExclusion(variables: Variables): string | null {
 function mayPassFiles({ key, fallbackKeys, policy }: Cache, variables: Variables): boolean {
   const mode = variables.expand(policy);
   if (mode === 'push') return true;
-  return [key, ...fallbackKeys].some((one) => !OF_JOB.test(one) && !(mode === 'pull' && HASH_OF_FILES.test(one)));
+  const commonFallback = variables.get('CACHE_FALLBACK_KEY')?.value || [];
+  return [key, ...fallbackKeys]
+    .concat(commonFallback)
+    .some((one) => !OF_JOB.test(one) && !(mode === 'pull' && HASH_OF_FILES.test(one)));
 }
 
 /**

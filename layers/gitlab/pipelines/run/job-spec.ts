@@ -58,6 +58,8 @@ export interface PipelineJobStart<Job extends PlannedJob = PlannedJob> {
   readonly usesDeclaredSize?: boolean;
   /** The environment of the trigger job above it, if that has one. */
   readonly environmentAbove?: string | undefined;
+  /** The present name of a connected repository. After a rename, it differs from `CI_PROJECT_PATH`. */
+  readonly repository?: string | undefined;
 }
 
 /** The choices with which a job is submitted. They are relaxed when the cluster refuses the job. */
@@ -100,9 +102,11 @@ export function scriptSpec(start: PipelineJobStart<ScriptJob>, placement: Submis
   const isOnMachine = ciJob.image === null && declared?.reuse.system === undefined;
   const isPlainProcess =
     isOnMachine && (run.settings.template.isolation === 'process' || placement.lacksSandbox === true);
+  const unexpanded = findUnexpandedName(job);
   const warnings = [
     ...(isIgnored ? [`the tags are ignored, because no runner has all of them: ${tags.join(', ')}`] : []),
     ...(listed?.kind === 'ignored' ? [listed.warning] : []),
+    ...(unexpanded === null ? [] : [unexpanded]),
     ...(declared !== null && isPlainProcess ? [NOT_REUSED] : []),
   ];
   const offered = levelHas(placement.level, 'spec.access') ? placement.access : undefined;
@@ -341,11 +345,19 @@ function inheritedLabels({ job, environmentAbove }: PipelineJobStart): JobSpec['
   return { [ENVIRONMENT_LABELS.name]: environmentAbove, [ENVIRONMENT_LABELS.action]: INHERITED_ACTION };
 }
 
+/** Returns the problem of a job whose environment or resource group is named by a private variable, or null. */
+export function findUnexpandedName({ environment, resourceGroup }: PlannedJob): string | null {
+  const [, key] = /\$\{(\w+)\}/.exec(`${environment?.name} ${resourceGroup}`) ?? [];
+  return key === undefined
+    ? null
+    : `${key} is private, so it cannot be in the name of an environment or a resource group`;
+}
+
 function waitingFields(
-  { job, given, now }: PipelineJobStart,
+  { job, given, now, repository }: PipelineJobStart,
   earliest = 0,
 ): Pick<JobSpec, 'notBefore' | 'resourceGroup'> {
-  const group = `${new Variables(given.predefined).expand('$CI_PROJECT_PATH')}/${job.resourceGroup}`;
+  const group = `${repository ?? new Variables(given.predefined).expand('$CI_PROJECT_PATH')}/${job.resourceGroup}`;
   const startAt = Math.max(now + job.startInMs, earliest);
   return {
     ...(startAt > now && { notBefore: new Date(startAt).toISOString() }),

@@ -25,6 +25,7 @@ import { readDotenv, readGeneratedConfig } from './job-outputs.ts';
 import {
   declaresSize,
   failureSpec,
+  findUnexpandedName,
   type SubmissionChoices,
   scriptSpec,
   type PipelineJobStart,
@@ -88,8 +89,7 @@ export class JobStarter {
   ): Promise<void> {
     // The registry's variables are set again, because the plan may have been made before the project was known.
     const stored = withRegistry(pipeline.variables, this.#run.group.project);
-    // The includes of a child pipeline were recorded for the variables of the start.
-    const project = job.kind === 'trigger' ? stored.project : await this.#projectVariables(stored);
+    const project = await this.#projectVariables(stored);
     const given = { ...stored, project, pipeline: [...stored.pipeline, ...manual] };
     const { record, group } = this.#run;
     const pipelineUrl = record.clusterUrl && `${record.clusterUrl}/ui/pipelines/${group.id}`;
@@ -97,6 +97,9 @@ export class JobStarter {
     const environmentAbove = trigger === null ? undefined : deploymentOf(trigger.spec);
     const common = { run: record, job, path, generation, given, pipelineUrl, environmentAbove };
     try {
+      // Nobody reads the warnings of a connected repository.
+      const unexpanded = record.event === undefined ? null : findUnexpandedName(job);
+      if (unexpanded !== null) throw new Rejection('invalidRequest', unexpanded);
       await DeploymentOrder.of(this.#run, { planned: job, path, generation })?.expectLatest();
       const named = new Map(pipeline.jobs.map((state) => [state.planned.name, state]));
       const foreign = job.kind === 'script' ? this.#fromOtherPipelines(job, Variables.ofJob(given, job)) : [];
@@ -109,6 +112,7 @@ export class JobStarter {
         ...inputs,
         earlierSecrets,
         producers: producersOf(root),
+        repository: job.resourceGroup === null ? undefined : await this.#connectedName(),
         now: Date.now(),
       };
       if (job.kind === 'trigger') await this.#startChild({ ...start, job }, named);
@@ -120,6 +124,11 @@ export class JobStarter {
       const spec = failureSpec(common, `ERROR: the job cannot start: ${reasonOf(error, common.run)}`);
       await this.#run.submit(common, spec);
     }
+  }
+
+  async #connectedName(): Promise<string | undefined> {
+    const { client, group, record } = this.#run;
+    return record.event === undefined ? undefined : (await client.pipelines.get(group.id)).repository;
   }
 
   /** Returns the variables of the project. As in GitLab, a job of a connected repository gets the present ones. */
@@ -293,14 +302,14 @@ function producersOf(root: PipelineState): ReadonlyMap<string, ArtifactProducer>
   const producers = new Map<string, ArtifactProducer>();
   let depths: ReadonlyMap<string, number> | undefined;
   const jobs = allJobs(root);
-  const postponed = jobs.filter(({ planned }) => planned.when === 'manual' || planned.startInMs > 0);
+  const manual = jobs.filter(({ planned }) => planned.when === 'manual');
   for (const job of jobs) {
     const { view, planned } = job;
     if (planned.kind !== 'script' || view === null || view.finalAt === null) continue;
     if (planned.artifacts === null && planned.caches.length === 0) continue;
     const isSelfOrTrigger = ({ path }: PipelineJobState): boolean => path.every((name, at) => name === job.path[at]);
     // The depths know nothing of what a job needs from another pipeline.
-    const isOutOfTurn = job.generation > 0 || planned.pipelineNeeds.length > 0 || postponed.some(isSelfOrTrigger);
+    const isOutOfTurn = job.generation > 0 || planned.pipelineNeeds.length > 0 || manual.some(isSelfOrTrigger);
     depths ??= depthsOf(root);
     producers.set(view.id, {
       depth: depths.get(fullName(job)) ?? 0,

@@ -18,6 +18,8 @@ import { parseRef, type RefPosition, type RepositoryHead } from './repository.ts
  *   maintainer approves it.
  * - The leader also compares all refs with their heads from time to time, and makes events of the differences. So a lost
  *   delivery only causes a delay.
+ * - An event returns to `received` with `restartedBy` after an approval or a retry, if its preparation is outdated, or if
+ *   the queue is full. Its commit is pending meanwhile.
  * - A ref has at most one event that waits for approval or is being prepared. A newer one ends it, and takes over its
  *   `before`, so that `rules:changes` misses no change.
  * - The statuses of a commit are a function of its events and their pipelines (`commit-statuses.ts`). A change of either

@@ -278,7 +278,8 @@ function asWritten(variable: CiVariable): readonly ValuePart[] {
   return [variable.private ? variable : variable.value];
 }
 
-function textOf(parts: readonly ValuePart[]): string {
+/** Joins the parts of a value, with `${NAME}` for each variable. */
+export function textOf(parts: readonly ValuePart[]): string {
   return parts.map((part) => (typeof part === 'string' ? part : `\${${part.key}}`)).join('');
 }
 

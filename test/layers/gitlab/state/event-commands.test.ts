@@ -84,6 +84,21 @@ it('orders the events of a commit by their acceptance', () => {
   expect(Array.from(ofCommit, ({ id }) => id)).toEqual(['second', 'first']);
 });
 
+it('has the statuses of a commit computed again after its ref is gone', () => {
+  const { replica, repositoryEvents } = connected();
+  const { receiveRepositoryEvent, advanceRepositoryEvent, noteEventsReported } = REPOSITORY_COMMANDS;
+  const indexOf = (id: string) => repositoryEvents.get(id)!.index;
+  replica.system(receiveRepositoryEvent);
+  prepare(replica);
+  replica.system({ ...advanceRepositoryEvent, index: indexOf('e1'), previous: 'e1' });
+  replica.system({ ...noteEventsReported, events: [{ id: 'e1', index: indexOf('e1') }] });
+  expect(repositoryEvents.get('e1')).toMatchObject({ stage: { kind: 'failed' }, isReported: true });
+  replica.system({ ...receiveRepositoryEvent, event: 'deleted', commit: null });
+  const step = { kind: 'end', stage: { kind: 'ignored', reason: 'deleted' }, isRefGone: true } as const;
+  replica.system({ ...advanceRepositoryEvent, event: 'deleted', index: indexOf('deleted'), previous: 'e1', step });
+  expect(repositoryEvents.get('e1')?.isReported).toBe(false);
+});
+
 /** Takes the step that submits the job of the event `e1`. */
 function prepare(replica: TestReplica) {
   const { repositoryEvents, repositoryHeads } = replica.state.of(GitlabTables);

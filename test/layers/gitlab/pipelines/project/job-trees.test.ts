@@ -172,8 +172,9 @@ describe('the refs of a job', () => {
 
   it.each([
     [{}, '2'],
-    [{ CI_MERGE_REQUEST_SOURCE_PROJECT_PATH: 'contributor/fork' }, '1'],
-  ])('have the source branch of a merge request only if it is not of a fork: %j', async (ofFork, commits) => {
+    [{ CI_MERGE_REQUEST_SOURCE_PROJECT_PATH: 'contributor/fork' }, '2'],
+    [{ CI_MERGE_REQUEST_SOURCE_PROJECT_PATH: 'contributor/fork', CI_MERGE_REQUEST_TARGET_BRANCH_NAME: 'topic' }, '1'],
+  ])('have the source branch of a merge request unless it would hide the target: %j', async (ofFork, commits) => {
     const { path, git, commit } = await repository();
     commit();
     for (const branch of ['main', 'topic']) git('update-ref', `refs/remotes/origin/${branch}`, 'HEAD');

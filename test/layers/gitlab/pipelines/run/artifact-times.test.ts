@@ -29,7 +29,7 @@ it('gives a hit a second that no job before or after it has', () => {
 it('gives each depth its own second, and jobs that can run together the same one', () => {
   const job = (name: string, stage: string, needs: string[] | null = null, child: object | null = null) => ({
     path: name.split('>'),
-    planned: { name, stage, needs },
+    planned: { name, stage, needs, startInMs: name === 'delayed' ? 1000 : 0 },
     child,
   });
   const jobs = [
@@ -38,14 +38,15 @@ it('gives each depth its own second, and jobs that can run together the same one
     job('compile b', 'build'),
     job('link b', 'build', ['compile b']),
     job('lint', 'test', []),
+    job('delayed', 'test', []),
     job('pack', 'test', null, { jobs: [job('pack>sign', 'test')] }),
   ];
   const depths = depthsOf({ jobs } as unknown as PipelineState);
-  const producers = ['compile a', 'compile b', 'link a', 'link b', 'lint', 'pack > sign'].map((name) => ({
+  const producers = ['compile a', 'compile b', 'link a', 'link b', 'lint', 'pack > sign', 'delayed'].map((name) => ({
     ...hit(0),
     depth: depths.get(name)!,
   }));
-  expect([...timesByDepth(producers).values()].map(({ seconds }) => seconds)).toEqual([3, 3, 2, 2, 3, 1]);
+  expect([...timesByDepth(producers).values()].map(({ seconds }) => seconds)).toEqual([4, 4, 3, 3, 4, 2, 1]);
 });
 
 it('dates a played or retried job after those that had run before, and before those that follow it', () => {

@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { planPipeline } from '../../../../../layers/gitlab/pipelines/plan/plan-pipeline.ts';
 import type { TriggerJob } from '../../../../../layers/gitlab/pipelines/plan/plan.ts';
 import { planChild } from '../../../../../layers/gitlab/pipelines/run/child-pipeline.ts';
+import { concealPrivate } from '../../../../../layers/gitlab/pipelines/variables/private-variables.ts';
 import { Variables } from '../../../../../layers/gitlab/rules/job/variables.ts';
 import { requestOf } from '../plan/planning.ts';
 
@@ -15,4 +16,23 @@ it('a child gets the variable that its parent selects by another one', async () 
     { ...request, known: [], readArtifact: async () => Buffer.from('c: {script: echo}') },
   );
   expect(new Variables(child.variables.pipeline).expand('$HOST $URL $TEXT')).toBe('www //www ${TO}');
+});
+
+it('a rule of a child sees the private value that its trigger job has in its environment', async () => {
+  const known = [
+    { key: 'DB', value: 'staging', private: true },
+    { key: 'DB', value: 'production', private: true, scope: 'live' },
+  ] as const;
+  const trigger = { include: [{ artifact: 'child.yml', job: 'a' }] };
+  const b = { environment: 'live', variables: { DB: '$DB' }, trigger };
+  const request = requestOf(JSON.stringify({ a: { stage: 'build', script: ':' }, b }));
+  const job = (await planPipeline(request)).plan!.jobs[1] as TriggerJob;
+  const jobFor = (value: string) => ({ script: ':', rules: [{ if: `$DB == "${value}"` }] });
+  const config = JSON.stringify({ staging: jobFor('staging'), production: jobFor('production') });
+  const child = await planChild(
+    { job, path: ['b'], given: { ...request.variables, project: concealPrivate(known).variables }, dotenv: [] },
+    { ...request, known, readArtifact: async () => Buffer.from(config) },
+  );
+  expect(child.plan.jobs.map(({ name }) => name)).toEqual(['production']);
+  expect(JSON.stringify(child.variables)).not.toContain('production');
 });
