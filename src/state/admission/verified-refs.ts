@@ -5,6 +5,8 @@ import { isOfProtectedRef } from '../../jobs/caches.ts';
 import type { Job } from '../../jobs/job.ts';
 import { hasLocalChanges, isMirrorCache, LOCAL_CHANGES_LABEL, type RefTrust } from '../../jobs/ref-trust.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
+import { POOL_LABEL } from '../../matching/worker.ts';
+import { parseConstraint } from '../../resources/constraint.ts';
 import type { Caller } from '../access/permissions.ts';
 import { projectOfSpec } from '../access/projects.ts';
 import { clusterHas } from '../tables/cluster-level.ts';
@@ -50,7 +52,8 @@ export function limitToTrust(
   if (given === undefined && Array.isArray(asked.caches) && asked.caches.some((cache) => isMirrorCache(cache?.key)))
     return MIRROR_CACHE;
   const isChanged = (parent !== null && hasLocalChanges(parent.spec)) || group?.rights?.job?.hasLocalChanges === true;
-  const spec = isChanged ? withLocalChanges(asked) : asked;
+  const placed = parent?.trust === undefined ? asked : withPoolsOf(parent, asked);
+  const spec = isChanged ? withLocalChanges(placed) : placed;
   const trust = given ?? (parent === null ? ofGroup : parent.trust);
   if (trust === 'protected') return { spec, trust };
   if (trust === undefined && !requiresVerifiedRefs(state, projectOfSpec(spec))) return { spec };
@@ -79,6 +82,15 @@ export function refuseUnverifiedRetry(state: ClusterState, job: Job): Refusal | 
   return isProtected
     ? refuse('forbidden', `the job ran as protected, which the project allows ${ONLY_VERIFIED}`)
     : null;
+}
+
+/** Gives a child its parent's constraints on pools, which keep the work of a repository off the machines for forks. */
+function withPoolsOf(parent: Job, child: JobSpec): JobSpec {
+  const { constraints = [] } = child;
+  const inherited = (parent.spec.constraints ?? []).filter((text) => parseConstraint(text).label === POOL_LABEL);
+  // The caller refuses a malformed spec.
+  if (inherited.length === 0 || !Array.isArray(constraints)) return child;
+  return { ...child, constraints: [...new Set([...constraints, ...inherited])] };
 }
 
 function withLocalChanges(spec: JobSpec): JobSpec {

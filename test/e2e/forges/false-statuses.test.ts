@@ -451,6 +451,15 @@ describe(
       expect((await repo.quorate(['pipeline', 'play', 'unnamed', id])).stdout).toContain('DB is private, so it cannot');
     });
 
+    it('keeps the children of its jobs out of the pool for forks', async () => {
+      const parent = { script: 'quorate run --cpu 0.1 --name child -- true' };
+      const flags = ['--constraint', 'pool != forks', '--constraint', 'os == linux'];
+      const repo = await connectNew(cluster(), gitea, 'pooled', { parent }, flags);
+      expect(await repo.verdictOf(repo.push('main', { more: '' }))).toBe('success');
+      const [child] = (await repo.client.jobs.list({ name: 'child' })).items;
+      expect(child!.spec.constraints).toEqual(['pool != forks']);
+    });
+
     it('runs no commit of another repository that has taken its name', async () => {
       const repo = await connectNew(cluster(), gitea, 'taken', { check: CHECK });
       await gitea.ask(`PATCH /repos/${repo.name}`, { name: 'moved' });
