@@ -428,7 +428,7 @@ describe(
     });
 
     it('plans a child with the present variables, and the private ones of its trigger job', async () => {
-      const variables = { TO: '$HOST', URL: 'db://$DB' };
+      const variables = { TO: '$HOST', URL: 'db://$DB', BUCKET: '$BUCKET/docs' };
       const trigger = { include: 'child.yml', strategy: 'depend' };
       const repo = await connectNew(cluster(), gitea, 'forwards', {
         kid: { when: 'manual', allow_failure: false, environment: 'live', variables, trigger },
@@ -438,11 +438,16 @@ describe(
         repo.client.pipelines.changeSettings({ project: 'forwards', setVariables });
       await set(
         { key: 'HOST', value: 'old' },
+        { key: 'BUCKET', value: 'the-bucket', private: true },
         { key: 'DB', value: 'for-staging', private: true },
         { key: 'DB', value: 'for-production', private: true, scope: 'live' },
       );
-      const script = 'test "$TO $URL $DB" = "new db://for-production for-staging"';
-      const commit = repo.push('main', { 'child.yml': JSON.stringify({ check: { script } }) });
+      const expecting = (db: string) => `test "$TO $URL $BUCKET $DB" = "new db://for-production the-bucket/docs ${db}"`;
+      const child = {
+        other: { script: expecting('for-staging') },
+        same: { environment: 'live', script: expecting('for-production') },
+      };
+      const commit = repo.push('main', { 'child.yml': JSON.stringify(child) });
       const isBlocked = async () => (await repo.client.pipelines.list({ commit, status: 'manual' })).items[0] ?? null;
       const { id } = await waitUntil('the pipeline', isBlocked, { timeoutMs: 120_000 });
       await set({ key: 'HOST', value: 'new' });

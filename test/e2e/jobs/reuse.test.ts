@@ -444,6 +444,19 @@ describe('reuse', needs('sandboxes'), () => {
     expect((await pipeline(path)).ran).toEqual(['install', 'check', 'mistyped', 'fallback']);
   });
 
+  it('gives the cache of a job with a list to none with other files', async () => {
+    const { pipeline } = await team();
+    const cache = { key: '$CI_JOB_NAME', paths: ['found'] };
+    const script = ['test -e found || ls -d ? >found', 'ls -d ? | cmp - found'];
+    const { path } = await projectFolder({
+      '.gitlab-ci.yml': JSON.stringify({ job: { cache, script } }),
+      a: '',
+      b: '',
+    });
+    await pipeline(path, '--variable', 'QUORATE_INPUTS=a');
+    await pipeline(path);
+  });
+
   it('keeps no result of a job whose after_script has failed', async () => {
     const { pipeline } = await team();
     const job = (command: string) => ({ variables: { QUORATE_INPUTS: 'a' }, script: 'true', after_script: [command] });

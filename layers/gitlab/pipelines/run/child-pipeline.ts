@@ -3,7 +3,7 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import type { ConfigRoot } from '../config/config.ts';
 import { planPipeline } from '../plan/plan-pipeline.ts';
 import type { PipelinePlan, PlannedJob, PlanningResult, PlanRequest, TriggerJob } from '../plan/plan.ts';
-import { revealPrivate } from '../variables/private-variables.ts';
+import { keyOfCopy, keyOfOriginal, revealPrivate } from '../variables/private-variables.ts';
 import { withCredentials } from '../variables/registry-variables.ts';
 import {
   inScope,
@@ -14,7 +14,7 @@ import {
   type CiVariable,
 } from '../../rules/job/variables.ts';
 import { withReuseSettings } from './job-inputs.ts';
-import { derivedNumericId, type PipelineJobStart } from './job-spec.ts';
+import { derivedNumericId, findUnexpandedName, type PipelineJobStart } from './job-spec.ts';
 
 /** Where the configuration of a child pipeline comes from. */
 export interface ChildConfigSources extends Pick<PlanRequest, 'repository' | 'others' | 'changes' | 'onUnknownValue'> {
@@ -24,12 +24,6 @@ export interface ChildConfigSources extends Pick<PlanRequest, 'repository' | 'ot
 }
 
 type Trigger = Pick<PipelineJobStart<TriggerJob>, 'job' | 'path' | 'given' | 'dotenv'>;
-
-/**
- * Matches the start of the name of a copy. A forwarded value refers to a copy of a private variable that depends on the
- * environment, because it must have the value of the trigger job in all jobs of the child.
- */
-const COPY_PREFIX = /^QUORATE_FORWARDED_\d+_/;
 
 /**
  * Plans the child pipeline of a trigger job.
@@ -67,11 +61,15 @@ function variablesOfChild({ job, path, given, dotenv }: Trigger): GivenVariables
     { key: 'CI_UPSTREAM_PIPELINE_ID', value: own.expand('$CI_PIPELINE_ID') },
   ];
   const copies = new Map<string, CiVariable>();
-  const scoped = new Set(given.project.filter(({ scope }) => scope !== undefined).map(({ key }) => key));
+  // A forwarded value must be the trigger job's in all jobs of the child. So it refers to a copy of a private variable
+  // that another forwarded one replaces, or that depends on the environment, provided that this is known.
+  const scoped = findUnexpandedName(job) === null ? given.project.filter(({ scope }) => scope !== undefined) : [];
+  const replaced = forwarded.filter(({ key, value }) => value !== `$${key}` && value !== `\${${key}}`);
+  const mayDiffer = new Set([...scoped, ...replaced].map(({ key }) => key));
   const keyInChild = (variable: CiVariable): string => {
-    const isCopy = COPY_PREFIX.test(variable.key);
-    if (!isCopy && !(variable.private && scoped.has(variable.key))) return variable.key;
-    const key = isCopy ? variable.key : `QUORATE_FORWARDED_${path.length}_${variable.key}`;
+    const isCopy = keyOfOriginal(variable) !== variable.key;
+    if (!isCopy && !(variable.private && mayDiffer.has(variable.key))) return variable.key;
+    const key = isCopy ? variable.key : keyOfCopy(variable, path.length);
     copies.set(key, { ...variable, key });
     return key;
   };
@@ -80,24 +78,30 @@ function variablesOfChild({ job, path, given, dotenv }: Trigger): GivenVariables
 }
 
 /**
- * Returns the variables with the private values that are known. Rules expand no references, so a variable that only
- * refers to a private one is replaced by that.
+ * Returns the variables with the private values that are known. Rules expand no references, so a variable that
+ * refers to a private one becomes private too.
  */
 function variablesForRules(variables: GivenVariables, known: readonly CiVariable[]): GivenVariables {
   const project = revealPrivate(variables.project, known);
   const forwarded = variables.pipeline.map((variable) => revealCopy(variable, known));
   const all = new Variables([...inScope(project, null), ...forwarded]);
-  const pipeline = forwarded.map((variable) => {
-    const [first, ...others] = all.partsOf(variable);
-    return typeof first === 'object' && others.length === 0 ? { ...first, key: variable.key } : variable;
+  const pipeline = forwarded.map((variable): CiVariable => {
+    const parts = all.partsOf(variable);
+    const hidden = parts.filter((part) => typeof part !== 'string');
+    if (hidden.length === 0) return variable;
+    const unknown = hidden.find(({ stored }) => stored);
+    if (unknown !== undefined) return { ...unknown, key: variable.key };
+    const value = parts.map((part) => (typeof part === 'string' ? part : part.value)).join('');
+    return { key: variable.key, value, private: true };
   });
   return { ...variables, project, pipeline };
 }
 
 /** Does for the copy of a private variable what `revealPrivate` does for the original. */
 function revealCopy(variable: CiVariable, known: readonly CiVariable[]): CiVariable {
-  if (!COPY_PREFIX.test(variable.key)) return variable;
-  const [revealed = variable] = revealPrivate([{ ...variable, key: variable.key.replace(COPY_PREFIX, '') }], known);
+  const key = keyOfOriginal(variable);
+  if (key === variable.key) return variable;
+  const [revealed = variable] = revealPrivate([{ ...variable, key }], known);
   return { ...revealed, key: variable.key };
 }
 

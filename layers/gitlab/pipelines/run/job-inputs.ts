@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import type { JobSpec } from '../../../../src/api/fields/job-spec.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
@@ -9,6 +10,7 @@ import type { Cache, CiJob } from '../../rules/job/ci-job.ts';
 import { secretLocationOf } from '../../rules/job/stored-values.ts';
 import { type CiVariable, type GivenVariables, Variables } from '../../rules/job/variables.ts';
 import type { ScriptJob } from '../plan/plan.ts';
+import { keyOfOriginal } from '../variables/private-variables.ts';
 
 // A job that lists its inputs in `QUORATE_INPUTS` asks for reuse. It gets only the listed files, and no variable that
 // differs between pipelines unless it names that variable, so that the jobs of two pipelines can be equal.
@@ -227,7 +229,7 @@ function parseFresh(value: string): boolean {
  */
 export function withDeclaredVariables(job: CiJob, declared: DeclaredInputs): CiJob {
   const { listedVariables, definedVariables, withheldVariables } = declared;
-  const offered = job.variables.filter(({ key }) => !withheldVariables.has(key));
+  const offered = job.variables.filter((variable) => !withheldVariables.has(keyOfOriginal(variable)));
   const isPrivateOrOfEvent = (variable: CiVariable): boolean =>
     variable.private === true || (OF_EVENT.test(variable.key) && !definedVariables.has(variable.key));
   const isOnRequest = (variable: CiVariable): boolean => isPrivateOrOfEvent(variable) || SETTINGS.has(variable.key);
@@ -245,15 +247,23 @@ export function withDeclaredVariables(job: CiJob, declared: DeclaredInputs): CiJ
   for (const { value } of given.values().filter((variable) => !isPrivateOrOfEvent(variable))) {
     for (const variable of wordsIn(value).map((key) => byKey.get(key))) if (variable !== undefined) given.add(variable);
   }
+  const listHash = hash('sha256', declared.only.join(' ')).slice(0, 8);
   const keys = new Set(given.values().map(({ key }) => key));
   return {
     ...job,
     listsInputs: true,
+    // What a job builds from a part of the files may be incomplete for a job with other files.
+    cacheName: (key, cache) => job.cacheName(mayStoreIn(cache) ? `${key} (inputs ${listHash})` : key, cache),
     variables: [...job.variables.filter((variable) => given.has(variable)), ...cacheKeysOf(job)],
     publicKeys: job.publicKeys.filter((key) => keys.has(key)),
     // The names of caches may still use the other variables, because no key covers these names.
     unmasked: [...job.unmasked, ...job.variables.filter((variable) => !given.has(variable) && !variable.private)],
   };
+}
+
+/** Whether a job with a list may store a cache. `mayPassFiles` lets it do so only in one that is named after it. */
+function mayStoreIn({ key, policy }: Cache): boolean {
+  return policy !== 'pull' && OF_JOB.test(key);
 }
 
 function cacheKeysOf({ caches }: CiJob): readonly CiVariable[] {

@@ -48,6 +48,16 @@ export function variableOfSecret(name: string): CiVariable {
   return { key: name, value: name, private: true, stored: true };
 }
 
+/** Returns the name of the copy of a private variable that a trigger job at this depth gives to its child. */
+export function keyOfCopy({ key }: CiVariable, depth: number): string {
+  return `QUORATE_FORWARDED_${depth}_${key}`;
+}
+
+/** Reverses `keyOfCopy`. Any other variable keeps its name. */
+export function keyOfOriginal({ key }: CiVariable): string {
+  return key.replace(/^QUORATE_FORWARDED_\d+_/, '');
+}
+
 /** Reverses `concealPrivate` for the variables that are known, so that rules can compare their values. */
 export function revealPrivate(concealed: readonly CiVariable[], known: readonly CiVariable[]): readonly CiVariable[] {
   return concealed.map((variable) => {

@@ -53,10 +53,10 @@ quorate_link_cache() {
 }
 
 # `quorate_allow_reuse` lets a run with `--reuse` use the results of Go and the transforms of jest. Both trust the times
-# of files, so it does nothing if `--prepare` has created or rewritten a source, whose time is the same in every run.
+# of files, so it does nothing if a source still has the time of all inputs, as those that `--prepare` has created do.
 quorate_allow_reuse() {
   [ -n "$QUORATE_TEST_REUSE" ] || return 0
-  TZ=UTC0 touch -t 199912302359.59 "$_cache.before" && TZ=UTC0 touch -t 200001010000.00 "$_cache.inputs" || return 0
+  TZ=UTC0 touch -t 199912312359.59 "$_cache.before" && TZ=UTC0 touch -t 200001010000.00 "$_cache.inputs" || return 0
   _untimed=$(find project \( -name .git -o -name node_modules -o -name site-packages -o -name '*venv' \) -prune -o \
     -type f -newer "$_cache.before" ! -newer "$_cache.inputs" -print) && [ -z "$_untimed" ] || return 0
   rm -f "$_cache/go-build/testexpire.txt"

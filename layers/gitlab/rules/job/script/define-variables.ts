@@ -67,9 +67,11 @@ function readPrivate(variables: readonly CiVariable[]): readonly string[] {
  * already set.
  */
 function renameSecrets(variables: readonly CiVariable[]): readonly string[] {
-  return variables.flatMap((variable) => {
-    const { secret, lines } = secretLocationOf(variable);
-    return lines !== null || secret === variable.key ? [] : [assign(variable, `"$${secret}"`), `unset ${secret}`];
+  const whole = variables.filter((variable) => secretLocationOf(variable).lines === null);
+  return [...Map.groupBy(whole, (variable) => secretLocationOf(variable).secret)].flatMap(([secret, sharing]) => {
+    const renamed = sharing.filter(({ key }) => key !== secret);
+    const removal = renamed.length === sharing.length ? [`unset ${secret}`] : [];
+    return [...renamed.map((variable) => assign(variable, `"$${secret}"`)), ...removal];
   });
 }
 

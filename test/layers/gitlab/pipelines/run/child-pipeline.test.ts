@@ -24,10 +24,10 @@ it('a rule of a child sees the private value that its trigger job has in its env
     { key: 'DB', value: 'production', private: true, scope: 'live' },
   ] as const;
   const trigger = { include: [{ artifact: 'child.yml', job: 'a' }] };
-  const b = { environment: 'live', variables: { DB: '$DB' }, trigger };
+  const b = { environment: 'live', variables: { DB: 'eu-$DB' }, trigger };
   const request = requestOf(JSON.stringify({ a: { stage: 'build', script: ':' }, b }));
   const job = (await planPipeline(request)).plan!.jobs[1] as TriggerJob;
-  const jobFor = (value: string) => ({ script: ':', rules: [{ if: `$DB == "${value}"` }] });
+  const jobFor = (value: string) => ({ script: ':', rules: [{ if: `$DB == "eu-${value}"` }] });
   const config = JSON.stringify({ staging: jobFor('staging'), production: jobFor('production') });
   const child = await planChild(
     { job, path: ['b'], given: { ...request.variables, project: concealPrivate(known).variables }, dotenv: [] },
