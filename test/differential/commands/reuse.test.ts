@@ -1,13 +1,23 @@
 import { readFileSync, utimesSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import type { RunReport } from '../../../layers/test-runs/run/results/run-report.ts';
+import { QuorateClient } from '../../../src/client/client.ts';
 import { startHere } from '../../support/command-line/command-here.ts';
 import { needs } from '../../support/needs/needs.ts';
 import { projectFolder } from '../../support/workloads/project-folder.ts';
 import { placeWorkers } from '../place-workers.ts';
 
 const TIMEOUT = { timeout: 600_000 };
+
+/** A test job gives its cache back after the run has ended. The next job would get another one before that. */
+async function untilJobsEnded(path: string, env: Readonly<Record<string, string>>) {
+  if (env['QUORATE_URL'] === undefined) return;
+  const client = new QuorateClient({ urls: env['QUORATE_URL'].split(','), token: env['QUORATE_TOKEN']! });
+  const { items } = await client.jobs.list({ search: basename(path) });
+  expect(items).not.toEqual([]);
+  for (const { id } of items) await client.jobs.wait(id);
+}
 
 /** Returns a project whose tests are skipped with a random reason, which repeats only if it comes from a cache. */
 async function openProject(files: Readonly<Record<string, string>>, command: readonly string[]) {
@@ -18,6 +28,7 @@ async function openProject(files: Readonly<Record<string, string>>, command: rea
     const own = ['-C', project.path, '--no-history', '--workers', '1', ...place.flags, ...flags];
     const { code, stdout, stderr } = await startHere(['test', ...own, '--', ...command], env).ended;
     expect(code, stdout + stderr).toBe(0);
+    await untilJobsEnded(project.path, env);
     const { cases } = JSON.parse(readFileSync(join(project.path, '.quorate-test/results.json'), 'utf8')) as RunReport;
     return cases.map(({ name, attempts }) => `${name} ${attempts[0]?.message ?? ''}`).join();
   };
