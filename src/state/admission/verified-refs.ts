@@ -31,6 +31,11 @@ interface TrustRequest {
 }
 
 export const MIRROR_CACHE = refuse('forbidden', 'only the cluster writes the cache of a connected repository');
+const PROTECTION_LOST = refuse(
+  'forbidden',
+  'labels: the ref has lost its protection, so start a new pipeline',
+  'labels',
+);
 const ONLY_VERIFIED = 'only for the protected refs of its connected repositories';
 
 /**
@@ -61,6 +66,8 @@ export function limitToTrust(
   if (isRefusal(plan)) return plan;
   const limited = refuseProtectedVariables(spec) ?? withoutProtection(spec);
   if (isRefusal(limited)) return limited;
+  // The ref may get its protection back, and later jobs would then trust what this one has made without it.
+  if (byCluster && ofGroup === 'unprotected' && isOfProtectedRef(spec)) return PROTECTION_LOST;
   return { spec: trust === 'fork' ? withoutSharedState(limited) : limited, ...(trust && { trust }) };
 }
 

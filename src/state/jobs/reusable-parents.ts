@@ -1,10 +1,12 @@
 import { jobOfPrincipal, jobPrincipalId } from '../../access/auth.ts';
+import { FEATURES } from '../../base/features.ts';
 import { canonicalJson } from '../../base/canonical-json.ts';
 import { imagesOf, withImageNames } from '../../jobs/isolation.ts';
 import type { Job, LiveJob } from '../../jobs/job.ts';
 import { isWithinReusableJob, platformIn, resultKeyOf, systemAt, tainted } from '../../jobs/reusable-job.ts';
 import { type ChildNeeds, TEST_JOB_LABEL } from '../../jobs/reuse.ts';
 import type { JobSpec } from '../../jobs/spec.ts';
+import { isWorkerBelow } from '../../jobs/worker-level.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { type ClusterState, isLive } from '../tables/state.ts';
 
@@ -96,7 +98,9 @@ function coversChild(state: ClusterState, parent: Job, child: Job): boolean {
 /** Whether all that a child sees of its machine is a part of the system under which its parent's result is stored. */
 function hasSystemOfParent({ runners }: ClusterState, parent: LiveJob, child: LiveJob): boolean {
   const runner = runners.get(child.current.runner);
-  const seen = runner && systemAt(runner, { ...child.spec, reuse: { ...parent.spec.reuse } });
+  // An older worker would not report that a service has failed.
+  if (runner === undefined || isWorkerBelow(FEATURES['spec.reuse'], runner)) return false;
+  const seen = systemAt(runner, { ...child.spec, reuse: { ...parent.spec.reuse } });
   const { system } = parent.current;
   return system !== undefined && (seen === system || seen === platformIn(system));
 }

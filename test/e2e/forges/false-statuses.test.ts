@@ -609,6 +609,8 @@ describe(
       expect(await repo.verdictOf(commit, 'quorate / later (push)')).toBe('error');
       expect((await repo.quorate(['job', 'retry', job!])).stderr).toContain('only for the protected refs');
       expect((await repo.quorate(['pipeline', 'retry', id])).stdout).toContain('only for the protected refs');
+      await repo.client.pipelines.changeSettings({ project: 'demoted', removeVariables: [{ key: 'KEY' }] });
+      expect((await repo.quorate(['pipeline', 'retry', id])).stdout).toContain('has lost its protection');
     });
 
     it('is compared with the commit that its force push has removed', async () => {

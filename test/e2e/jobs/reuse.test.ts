@@ -444,6 +444,18 @@ describe('reuse', needs('sandboxes'), () => {
     expect((await pipeline(path)).ran).toEqual(['install', 'check', 'mistyped', 'fallback']);
   });
 
+  it('gives a job of a child the private variable that its trigger job names', async () => {
+    const { pipeline, client, project } = await team();
+    await client.secrets.set({ project, name: 'TOKEN' }, 'a-private-value');
+    const kid = { variables: { TOKEN: '$TOKEN' }, trigger: { include: 'child.yml', strategy: 'depend' } };
+    const { path } = await projectFolder({
+      '.gitlab-ci.yml': JSON.stringify({ kid }),
+      'child.yml': JSON.stringify({ job: { variables: { QUORATE_INPUTS: 'check.sh' }, script: 'sh check.sh' } }),
+      'check.sh': 'test "$TOKEN" = a-private-value',
+    });
+    await pipeline(path, '--secret', 'TOKEN');
+  });
+
   it('gives the cache of a job with a list to none with other files', async () => {
     const { pipeline } = await team();
     const cache = { key: '$CI_JOB_NAME', paths: ['found'] };

@@ -1,5 +1,6 @@
 import { runInNewContext } from 'node:vm';
 import { braceExpand, Minimatch } from 'minimatch';
+import { RE2JS, RE2JSException } from 're2js';
 import { Rejection } from '../../../../src/base/errors.ts';
 
 /** The number of pairs of a path and a pattern above which GitLab assumes a match without comparing them. */
@@ -54,11 +55,19 @@ export function matchesGlobs(paths: readonly string[], globs: readonly string[])
 export function matchesRegexp(paths: readonly string[], source: string): boolean {
   const anchors: Readonly<Record<string, string>> = { '\\A': '^', '\\z': '$', '\\Z': '$' };
   try {
+    // JavaScript would accept these classes, but with another meaning.
+    if (/\[:\^?[a-z]+:\]|(?<!\\)\\[pPhH]/.test(source)) {
+      const pattern = RE2JS.compile(source.replaceAll('\\Z', '\\z'));
+      return paths.some((path) => pattern.matcher(path).find());
+    }
     const regexp = new RegExp(source.replaceAll(/\\./g, (escape) => anchors[escape] ?? escape));
     const search = (): boolean => paths.some((path) => regexp.test(path));
     return runInNewContext('search()', { search }, { timeout: REGEXP_TIMEOUT_MS }) === true;
   } catch (error) {
-    const reason = error instanceof SyntaxError ? 'is invalid' : `takes more than ${REGEXP_TIMEOUT_MS} ms`;
+    const reason =
+      error instanceof SyntaxError || error instanceof RE2JSException
+        ? 'is invalid'
+        : `takes more than ${REGEXP_TIMEOUT_MS} ms`;
     throw new Rejection('invalidRequest', `regexp ${reason}`);
   }
 }

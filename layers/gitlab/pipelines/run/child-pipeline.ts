@@ -124,7 +124,9 @@ function forward(
   if (parts.every((part) => typeof part === 'string'))
     return [rawOnlyIfNeeded({ ...variable, value: parts.join(''), raw: true })];
   // A variable such as `TOKEN: $TOKEN` is not forwarded, because it would shadow the variable that it refers to.
-  if (parts.some((part) => typeof part !== 'string' && part.key === variable.key)) return [];
+  // Another one names that, so that a job which lists its inputs gets it too.
+  if (parts.some((part) => typeof part !== 'string' && part.key === variable.key))
+    return [{ key: `QUORATE_NAME_OF_${variable.key}`, value: variable.key }];
   const written = parts.map((part) =>
     typeof part === 'string' ? part.replaceAll('$', () => '$$') : `\${${part.key}}`,
   );

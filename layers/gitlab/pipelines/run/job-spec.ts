@@ -33,12 +33,13 @@ import { PIPELINE_LABELS, PIPELINE_RETENTION, type RunRecord } from './record.ts
 const DEFAULT_TIMEOUT_MS = 60 * 60 * 1000;
 
 const NO_LFS = 'files of Git LFS are not fetched; if the job needs only their pointers, set GIT_LFS_SKIP_SMUDGE to 1';
+const NO_REMOTE_SUBMODULES = 'GIT_SUBMODULE_UPDATE_FLAGS has --remote, but only the recorded commits are fetched';
 const NOT_REUSED =
   'the job is not reused, because it runs as a plain process: use an image or a sandbox, or set QUORATE_REUSE_SYSTEM';
 
 /** Everything that the spec of a due job is built from. */
 export interface PipelineJobStart<Job extends PlannedJob = PlannedJob> {
-  readonly run: Pick<RunRecord, 'lacksLfs' | 'settings' | 'sources' | 'localChanges'>;
+  readonly run: Pick<RunRecord, 'event' | 'lacksLfs' | 'settings' | 'sources' | 'localChanges'>;
   /** The page of the pipeline in the console. */
   readonly pipelineUrl?: string | undefined;
   readonly job: Job;
@@ -120,6 +121,8 @@ export function scriptSpec(start: PipelineJobStart<ScriptJob>, placement: Submis
   const { whyUnprivileged, level } = placement;
   const { spec, settings, subtree } = translateJob({ ...ciJob, warnings, whyUnprivileged }, template, level);
   if (run.lacksLfs && settings.needsSources && !settings.skipsLfs) throw new Rejection('invalidRequest', NO_LFS);
+  if (run.event !== undefined && settings.submodules?.updateFlags.includes('--remote'))
+    throw new Rejection('invalidRequest', NO_REMOTE_SUBMODULES);
   const common = commonFields(start);
   return {
     ...common,

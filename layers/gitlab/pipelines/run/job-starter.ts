@@ -390,6 +390,8 @@ function reasonOf(error: unknown, { secrets, event }: RunRecord): string {
   // The field `secrets` means that the job that started the pipeline may not use a stored variable, which is final.
   // A refusal by a token's limits names `secrets[N]` instead, and is rethrown.
   if (forbids(error, 'secrets')) return error.message;
+  // The ref of the pipeline has lost its protection.
+  if (forbids(error, 'labels')) return error.message;
   if (error instanceof ApiError && [400, 404, 410, 413, 422].includes(error.status)) return error.message;
   throw error;
 }

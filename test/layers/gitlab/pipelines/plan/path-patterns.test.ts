@@ -40,3 +40,9 @@ test('a regexp can exclude a folder', () => {
   expect(matchesRegexp(['docs/a', 'b'], '\\A(?!docs/)')).toBe(true);
   expect(() => matchesRegexp([], '(')).toThrow('regexp is invalid');
 });
+
+test('a regexp can have the classes of POSIX and Unicode', () => {
+  expect(matchesRegexp(['src/main.go'], '\\Asrc/[[:alnum:]_]+\\.go\\z')).toBe(true);
+  expect(matchesRegexp(['é'], '\\A\\p{L}\\Z')).toBe(true);
+  expect(() => matchesRegexp(['a'], '\\h')).toThrow('regexp is invalid');
+});
