@@ -143,6 +143,7 @@ export class EventIntake {
     const judgement = judgeEvent(event, {
       current: seen?.position ?? null,
       head: head && { ...head, event: previous?.id ?? null, ...(isRewound && { isDoubted: true }) },
+      previous,
       isSourceOfRequest: isSourceOfRequest(replica.state, event),
       isProtectedBranch,
       isRepeated: ofCommit.some(({ id, ref }) => id !== event.id && ref === event.ref),
@@ -251,7 +252,8 @@ export class EventIntake {
     head: RepositoryHead | undefined,
     signal: AbortSignal,
   ): Promise<boolean> {
-    if (trust !== 'protected' || event.isApproved || !isOfForge(event) || isDeliveredPush(event)) return false;
+    if (trust !== 'protected' || event.isApproved || !isOfForge(event)) return false;
+    if (isDeliveredPush(event, head, this.#tables.repositoryEvents.get(head?.event ?? ''))) return false;
     if (head?.isDoubted) return true;
     if (head?.commit === commit) return false;
     if (head !== undefined)

@@ -78,7 +78,7 @@ import { findRepository, POSITION_FIELDS, projectsOfRepository, refuseMoreRefs }
 
 // These commands move events through their stages. rules/forges/repository-event.ts has an overview.
 
-type NewEvent = Pick<RepositoryEvent, 'id' | 'cause' | 'ref' | 'commit' | 'stage' | 'variables'>;
+type NewEvent = Pick<RepositoryEvent, 'id' | 'cause' | 'ref' | 'commit' | 'pushedFrom' | 'stage' | 'variables'>;
 
 /** Stores a delivery, or a change of a ref that the leader has found. */
 export const receiveRepositoryEvent = defineLogCommand({
@@ -90,16 +90,20 @@ export const receiveRepositoryEvent = defineLogCommand({
     cause: oneOf('delivery', 'poll'),
     ref: orNull(matching(FULL_REF)),
     commit: orNull(matching(COMMIT_ID)),
+    pushedFrom: optional(matching(COMMIT_ID)),
     /** Why the event starts nothing, if that is already known. */
     ignored: optional(isName),
   },
   feature: 'repositories',
   scope: null,
   system: 'may',
-  apply(changes, { id, event, cause, ref, commit, ignored = ref === null ? 'it names no ref' : undefined }) {
+  apply(
+    changes,
+    { id, event, cause, ref, commit, pushedFrom, ignored = ref === null ? 'it names no ref' : undefined },
+  ) {
     const stage =
       ignored === undefined ? ({ kind: 'received' } as const) : ({ kind: 'ignored', reason: ignored } as const);
-    return addEvent(changes, id, { id: event, cause, ref, commit, stage });
+    return addEvent(changes, id, { id: event, cause, ref, commit, ...(pushedFrom && { pushedFrom }), stage });
   },
 });
 

@@ -14,7 +14,7 @@ import {
   type CiVariable,
 } from '../../rules/job/variables.ts';
 import { withReuseSettings } from './job-inputs.ts';
-import { derivedNumericId, findUnexpandedName, type PipelineJobStart } from './job-spec.ts';
+import { derivedNumericId, findProblemOfNames, type PipelineJobStart } from './job-spec.ts';
 
 /** Where the configuration of a child pipeline comes from. */
 export interface ChildConfigSources extends Pick<PlanRequest, 'repository' | 'others' | 'changes' | 'onUnknownValue'> {
@@ -63,7 +63,7 @@ function variablesOfChild({ job, path, given, dotenv }: Trigger): GivenVariables
   const copies = new Map<string, CiVariable>();
   // A forwarded value must be the trigger job's in all jobs of the child. So it refers to a copy of a private variable
   // that another forwarded one replaces, or that depends on the environment, provided that this is known.
-  const scoped = findUnexpandedName(job) === null ? given.project.filter(({ scope }) => scope !== undefined) : [];
+  const scoped = findProblemOfNames(job) === null ? given.project.filter(({ scope }) => scope !== undefined) : [];
   const replaced = forwarded.filter(({ key, value }) => value !== `$${key}` && value !== `\${${key}}`);
   const mayDiffer = new Set([...scoped, ...replaced].map(({ key }) => key));
   const keyInChild = (variable: CiVariable): string => {

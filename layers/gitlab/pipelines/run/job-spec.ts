@@ -103,11 +103,11 @@ export function scriptSpec(start: PipelineJobStart<ScriptJob>, placement: Submis
   const isOnMachine = ciJob.image === null && declared?.reuse.system === undefined;
   const isPlainProcess =
     isOnMachine && (run.settings.template.isolation === 'process' || placement.lacksSandbox === true);
-  const unexpanded = findUnexpandedName(job);
+  const problem = findProblemOfNames(job);
   const warnings = [
     ...(isIgnored ? [`the tags are ignored, because no runner has all of them: ${tags.join(', ')}`] : []),
     ...(listed?.kind === 'ignored' ? [listed.warning] : []),
-    ...(unexpanded === null ? [] : [unexpanded]),
+    ...(problem === null ? [] : [problem]),
     ...(declared !== null && isPlainProcess ? [NOT_REUSED] : []),
   ];
   const offered = levelHas(placement.level, 'spec.access') ? placement.access : undefined;
@@ -348,8 +348,9 @@ function inheritedLabels({ job, environmentAbove }: PipelineJobStart): JobSpec['
   return { [ENVIRONMENT_LABELS.name]: environmentAbove, [ENVIRONMENT_LABELS.action]: INHERITED_ACTION };
 }
 
-/** Returns the problem of a job whose environment or resource group is named by a private variable, or null. */
-export function findUnexpandedName({ environment, resourceGroup }: PlannedJob): string | null {
+/** Returns why the name of a job's environment or resource group cannot be the one that was meant, or null. */
+export function findProblemOfNames({ environment, resourceGroup }: PlannedJob): string | null {
+  if (environment?.name === '') return 'the name of the environment is empty, because its variables are not set';
   const [, key] = /\$\{(\w+)\}/.exec(`${environment?.name} ${resourceGroup}`) ?? [];
   return key === undefined
     ? null

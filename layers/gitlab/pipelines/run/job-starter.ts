@@ -25,7 +25,7 @@ import { readDotenv, readGeneratedConfig } from './job-outputs.ts';
 import {
   declaresSize,
   failureSpec,
-  findUnexpandedName,
+  findProblemOfNames,
   type SubmissionChoices,
   scriptSpec,
   type PipelineJobStart,
@@ -98,8 +98,8 @@ export class JobStarter {
     const common = { run: record, job, path, generation, given, pipelineUrl, environmentAbove };
     try {
       // Nobody reads the warnings of a connected repository.
-      const unexpanded = record.event === undefined ? null : findUnexpandedName(job);
-      if (unexpanded !== null) throw new Rejection('invalidRequest', unexpanded);
+      const problem = record.event === undefined ? null : findProblemOfNames(job);
+      if (problem !== null) throw new Rejection('invalidRequest', problem);
       await DeploymentOrder.of(this.#run, { planned: job, path, generation })?.expectLatest();
       const named = new Map(pipeline.jobs.map((state) => [state.planned.name, state]));
       const foreign = job.kind === 'script' ? this.#fromOtherPipelines(job, Variables.ofJob(given, job)) : [];

@@ -8,6 +8,8 @@ export interface WebhookDelivery {
   readonly ref: string | null;
   /** The commit to which the ref has moved, or null if the delivery does not say. */
   readonly commit: string | null;
+  /** The commit from which a push has moved the ref. */
+  readonly pushedFrom?: string;
   /** Why the delivery starts nothing. */
   readonly ignored?: string;
 }
@@ -16,6 +18,7 @@ const payloadSchema = z.object({
   repository: z.object({ full_name: z.string() }).nullish(),
   ref: z.string().nullish(),
   ref_type: z.string().nullish(),
+  before: z.string().nullish(),
   after: z.string().nullish(),
   action: z.string().nullish(),
   pull_request: z.object({ number: z.number(), head: z.object({ sha: z.string().nullish() }) }).nullish(),
@@ -42,11 +45,13 @@ export function readDelivery(kind: string, body: string, repository: string): We
   if (payload === undefined)
     return ignore('its body is not the JSON of an event: set the content type application/json');
   if (kind === 'ping') return ignore('it is the test of the webhook');
-  const { ref, after, action, pull_request: request } = payload;
+  const { ref, before, after, action, pull_request: request } = payload;
   const named = payload.repository?.full_name ?? 'no repository';
   if (named.toLowerCase() !== repository.toLowerCase()) return ignore(`it is about ${named}`);
   // For an annotated tag, `after` is not a commit.
-  if (kind === 'push' && ref) return deliveryOf(ref, ref.startsWith('refs/tags/') ? null : after);
+  if (kind === 'push' && ref?.startsWith('refs/tags/')) return deliveryOf(ref, null);
+  if (kind === 'push' && ref)
+    return { ...deliveryOf(ref, after), ...(before && COMMIT_ID.test(before) && { pushedFrom: before }) };
   if (kind === 'delete' && ref) return deliveryOf(`refs/${payload.ref_type === 'tag' ? 'tags' : 'heads'}/${ref}`, null);
   if (kind !== 'pull_request' || !request) return ignore(`the event ${kind} starts no pipeline`);
   if (!ACTIONS.includes(action ?? '')) return ignore(`the action ${action} of a pull request starts no pipeline`);

@@ -34,6 +34,8 @@ export interface RepositoryEvent {
   readonly ref: string | null;
   /** The commit, or null until the forge has said where the ref is. */
   readonly commit: string | null;
+  /** The commit from which the delivery says that its branch was pushed. */
+  readonly pushedFrom?: string;
   /** The result of `baseOfPush` when the event was first accepted. */
   readonly before?: string;
   /** The log index at which the event was last accepted, or else received. Unlike the time, it never goes back. */
@@ -80,9 +82,20 @@ export function isOfForge({ cause }: Pick<RepositoryEvent, 'cause'>): boolean {
   return cause === 'delivery' || cause === 'poll';
 }
 
-/** Returns whether the event is a delivered push that nobody has restarted. A branch's deletion names no commit. */
-export function isDeliveredPush({ cause, ref, commit, restartedBy }: EventWithRef): boolean {
-  return cause === 'delivery' && restartedBy === undefined && (commit !== null || parseRef(ref).kind === 'tag');
+/**
+ * Returns whether the event delivers the push that has moved its ref, and nobody has restarted it. A test of the webhook
+ * or the replay of an old delivery does not begin where the cluster knew the branch. A deletion names no commit.
+ * @param previous the event of the ref's head
+ */
+export function isDeliveredPush(
+  { cause, ref, commit, pushedFrom, restartedBy }: EventWithRef,
+  head: Pick<RepositoryHead, 'commit'> | undefined,
+  previous: Pick<RepositoryEvent, 'before'> | undefined,
+): boolean {
+  if (cause !== 'delivery' || restartedBy !== undefined) return false;
+  if (parseRef(ref).kind === 'tag') return true;
+  const known = head?.commit === commit ? previous?.before : head?.commit;
+  return commit !== null && pushedFrom !== commit && (known === undefined || pushedFrom === known);
 }
 
 /** Returns whether the event counts for the statuses of its commit. */

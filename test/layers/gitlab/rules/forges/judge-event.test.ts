@@ -28,6 +28,13 @@ it('runs a push that has waited for approval only because its delivery was late'
     expect(judge(2, { head }, fields)).toMatchObject({ stage: { kind: 'ignored' } });
 });
 
+it('takes neither a test of the webhook nor a replay for the push that has set a branch back', () => {
+  const head = { commit: commitId(2), event: 'earlier', isDoubted: true } as RepositoryHead;
+  const kindFor = (from: number, previous: object) => judge(2, { head, previous }, { pushedFrom: commitId(from) }).kind;
+  expect([1, 2, 3].map((from) => kindFor(from, { before: commitId(3) }))).toEqual(['end', 'end', 'accept']);
+  expect([0, 2].map((from) => kindFor(from, {}))).toEqual(['accept', 'end']);
+});
+
 it.each(['web', 'schedule'] as const)('fails a run by %s of a protected branch that nobody has pushed', (cause) => {
   const doubted = { commit: commitId(2), event: 'earlier', isDoubted: true } as RepositoryHead;
   for (const head of [undefined, doubted])
