@@ -96,7 +96,20 @@ export async function changeSettings(context: ActionContext, options: Options): 
     removeVariables: [...new Set(unsetVariable)].flatMap((key) => variablesNamed(before, key, scope)),
     ...change,
   });
-  return resultOf(after, target ? target.secret : undefined);
+  return { ...resultOf(after, target ? target.secret : undefined), note: exposureWarning(before, after) };
+}
+
+/** A value without flags replaces a private variable too, so a rotation can expose it by mistake. */
+function exposureWarning(before: PipelineSettingsView, after: PipelineSettingsView): string | undefined {
+  const isExposed = (earlier: StoredVariable): boolean => {
+    const now = after.variables.find(({ key, scope }) => key === earlier.key && scope === earlier.scope);
+    return (
+      now !== undefined && ((earlier.secret !== null && Boolean(now.value)) || (earlier.protected && !now.protected))
+    );
+  };
+  const keys = new Set(before.variables.filter(isExposed).map(({ key }) => key));
+  if (keys.size === 0) return undefined;
+  return `quorate: warning: no longer masked or protected: ${[...keys].join(', ')}; to keep that, set the flags in a --variables-file`;
 }
 
 async function readNotifyUrl(context: ActionContext): Promise<string> {

@@ -639,6 +639,7 @@ generated: {trigger: {include: [{artifact: g.yml, job: write}], strategy: depend
       source: 'schedule',
       status: 'success',
     });
+    expect((await settings('--variable', 'TOKEN=another')).stderr).toContain('no longer masked or protected: TOKEN;');
     expect(JSON.parse((await settings('--clear', '--json')).stdout).variables).toEqual([]);
   });
 

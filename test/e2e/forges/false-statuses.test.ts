@@ -465,6 +465,18 @@ describe(
       expect(child!.spec.constraints).toEqual(['pool != forks']);
     });
 
+    it('gets its submodule although another branch has named a folder inside of that', async () => {
+      const check = { script: 'grep pass lib/result', variables: { GIT_SUBMODULE_STRATEGY: 'normal' } };
+      const repo = await connectNew(cluster(), gitea, 'nesting', { check });
+      const { git } = repo.copy;
+      const blob = git('rev-parse', 'HEAD:result');
+      git('submodule', 'add', '--branch', 'main', gitea.pushUrl(repo.name), 'lib');
+      const named = (name: string) => ({ '.gitmodules': `[submodule "${name}"]\npath = lib\nurl = ../nesting.git\n` });
+      expect(await repo.verdictOf(repo.push('main', named('lib')))).toBe('success');
+      await repo.verdictOf(repo.push('other', named(`lib/objects/${blob.slice(0, 2)}`)));
+      expect(await repo.verdictOf(repo.push('main', named('lib')))).toBe('success');
+    });
+
     it('runs no commit of another repository that has taken its name', async () => {
       const repo = await connectNew(cluster(), gitea, 'taken', { check: CHECK });
       await gitea.ask(`PATCH /repos/${repo.name}`, { name: 'moved' });

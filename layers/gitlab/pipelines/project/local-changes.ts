@@ -1,6 +1,9 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { git } from '../../../../node/client/git.ts';
 import type { VariableValues } from '../../rules/job/variables.ts';
 import type { Checkout } from './checkout.ts';
+import { submoduleName } from './job-trees.ts';
 
 /** What a pipeline runs on that the server of its repository does not have. */
 export type LocalChanges = 'uncommitted files' | 'unpushed commits';
@@ -30,9 +33,22 @@ export async function findLocalChanges(
 
 /** Jobs get the working copies of submodules, whose changes the tree of the project does not show. */
 async function hasChangedSubmodule(checkout: Checkout): Promise<boolean> {
-  if (checkout.ref !== null || (await (await checkout.snapshot())?.gitlinks())?.length === 0) return false;
-  const status = 'git status --porcelain --untracked-files=normal --ignore-submodules=none';
-  // Git fails for a nested repository that is no submodule, and jobs do not get that.
-  const printed = await git(checkout.folder, ['submodule', '--quiet', 'foreach', status]).catch(() => '');
-  return printed.length > 0;
+  const snapshot = checkout.ref === null ? await checkout.snapshot() : null;
+  const links = (await snapshot?.gitlinks()) ?? [];
+  if (!snapshot || links.length === 0) return false;
+  const settings = await snapshot.settingsIn('.gitmodules');
+  for (const { path } of links) {
+    const folder = join(checkout.folder, path);
+    // Jobs do not get a nested repository that is no submodule.
+    if (submoduleName(settings, path) === null || !existsSync(join(folder, '.git'))) continue;
+    const status = git(folder, ['status', '--porcelain', '--untracked-files=normal', '--ignore-submodules=none']);
+    if (
+      await status.then(
+        ({ length }) => length > 0,
+        () => true,
+      )
+    )
+      return true;
+  }
+  return false;
 }

@@ -1,5 +1,5 @@
 import { glob, mkdir, readdir, rm } from 'node:fs/promises';
-import { join, posix } from 'node:path';
+import { join } from 'node:path';
 import { git, parseRemote } from '../../../../node/client/git.ts';
 import { errorMessage, Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
@@ -150,13 +150,14 @@ async function fetchSubmodules(parent: Source, readable: readonly string[]): Pro
   const problems: string[] = [];
   for (const { path, commit } of await snapshot.gitlinks()) {
     const name = submoduleName(settings, path);
-    if (name === null || posix.isAbsolute(name) || settings.get(`submodule.${name}.update`) === 'none') continue;
+    if (name === null || /^(?:\/|\.\/?$)/.test(name) || settings.get(`submodule.${name}.update`) === 'none') continue;
     const written = settings.get(`submodule.${name}.url`) ?? '';
     const address = webAddressOf(written, parent.url);
     const connected = readable.find((url) =>
       isSameRepository(url, address, /^(?:\.\.?\/|https?:)/.test(written) ? 'web' : 'ssh'),
     );
     const source = { folder: join(parent.folder, 'modules', name), url: connected ?? address, commit };
+    await removeEnclosingRepositories(join(parent.folder, 'modules'), name);
     try {
       // Objects from another address must not hide that this one is wrong.
       if ((await originOf(source.folder)) !== `${source.url}.git`)
@@ -176,6 +177,18 @@ async function fetchSubmodules(parent: Source, readable: readonly string[]): Pro
     problems.push(...(await fetchSubmodules(source, readable)));
   }
   return problems;
+}
+
+/**
+ * Removes the repositories that contain the folder of a submodule. All branches share these folders, and a name such as
+ * `lib/objects/90` would damage the submodule `lib` of the others.
+ */
+async function removeEnclosingRepositories(modules: string, name: string): Promise<void> {
+  let folder = modules;
+  for (const part of name.split('/').filter(Boolean).slice(0, -1)) {
+    folder = join(folder, part);
+    if ((await originOf(folder)) !== null) await rm(folder, { recursive: true });
+  }
 }
 
 /** Returns the URL of a submodule for HTTP, without `.git` and without credentials. */

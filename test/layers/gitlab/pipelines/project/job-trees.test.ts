@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { rootFor } from '../../../../../layers/gitlab/pipelines/plan/job-checkout.ts';
 import { buildJobTrees, type CheckoutTrees } from '../../../../../layers/gitlab/pipelines/project/job-trees.ts';
+import { findLocalChanges } from '../../../../../layers/gitlab/pipelines/project/local-changes.ts';
 import { openProject, type OpenProjectOptions } from '../../../../../layers/gitlab/pipelines/project/open-project.ts';
 import { parseName } from '../../../../../src/content/cas/digest.ts';
 import { decodeDirectory } from '../../../../../src/content/cas/directory.ts';
@@ -189,6 +190,25 @@ describe('the refs of a job', () => {
 });
 
 describe('submodules', () => {
+  it('have local changes, also beside a nested repository that is no submodule', async () => {
+    const { path, commit, write } = await repository({
+      '.gitmodules': '[submodule "lib"]\npath = lib\nurl = /absent\n',
+    });
+    for (const name of ['lib', 'stray']) {
+      const nested = await projectFolder({ file: 'old' });
+      nested.commit();
+      move(nested.path, join(path, name));
+    }
+    commit();
+    const changesWith = async (edited: string) => {
+      write({ [edited]: 'new' });
+      await using project = await openProject({ directory: path }, {});
+      return await findLocalChanges(project.checkout, {}, {});
+    };
+    expect(await changesWith('stray/file')).toBeNull();
+    expect(await changesWith('lib/file')).toBe('uncommitted files');
+  });
+
   it('are repositories that a job gets by its variables, or with git', async () => {
     const modules = (name: string, at: string) => `[submodule "${name}"]\npath = ${at}\nurl = /absent\n`;
     const [inner, library, { path, commit, write }] = await Promise.all([
