@@ -18,6 +18,7 @@ import {
 } from '../../../src/base/checks.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { isRefusal, type Refusal, refuse, refuseOver } from '../../../src/base/refusal.ts';
+import { countUnfinishedJobs } from '../../../src/jobs/group.ts';
 import { type Caller, type ChangeSet, type ClusterState, isLive, limitJob } from '../../../src/state/index.ts';
 import {
   cancelWithChildren,
@@ -192,8 +193,11 @@ function refuseSecondConnection(
 /** The names of resource groups have that of the repository, so deployments under both names could overlap. */
 function refuseEarlyRename(state: ClusterState, known: Repository): Refusal | null {
   const { repositoryEvents, pipelines } = state.of(GitlabTables);
-  const isRunning = ({ stage }: RepositoryEvent): boolean =>
-    stage.kind === 'started' && pipelines.get(stage.pipeline)?.status === 'running';
+  const isRunning = ({ stage }: RepositoryEvent): boolean => {
+    const group = stage.kind === 'started' ? state.groups.get(stage.pipeline) : undefined;
+    // A trigger job keeps its resource group while its child waits for a manual job.
+    return group !== undefined && (pipelines.get(group.id)?.status === 'running' || countUnfinishedJobs(group) > 0);
+  };
   if (!repositoryEvents.by.repository.of(known.id).from().some(isRunning)) return null;
   return refuse('wrongState', `pipelines still run under the name ${nameOfRepository(known)}: wait, or cancel them`);
 }

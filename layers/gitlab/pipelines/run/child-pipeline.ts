@@ -21,6 +21,11 @@ export interface ChildConfigSources extends Pick<PlanRequest, 'repository' | 'ot
   readonly readArtifact: Extract<ConfigRoot, { readonly kind: 'trigger' }>['readArtifact'];
   /** The variables of the project whose values this process knows. */
   readonly known: readonly CiVariable[];
+  /**
+   * Whether a rule fails if it compares a forwarded value with an unknown part. Otherwise it sees a reference in that
+   * place, which is enough for a rule about the public part.
+   */
+  readonly refusesUnknownParts?: boolean;
 }
 
 type Trigger = Pick<PipelineJobStart<TriggerJob>, 'job' | 'path' | 'given' | 'dotenv'>;
@@ -31,7 +36,7 @@ type Trigger = Pick<PipelineJobStart<TriggerJob>, 'job' | 'path' | 'given' | 'do
  */
 export async function planChild(
   trigger: Trigger,
-  { readArtifact, known, ...sources }: ChildConfigSources,
+  { readArtifact, known, refusesUnknownParts = false, ...sources }: ChildConfigSources,
 ): Promise<PlanningResult & { readonly plan: PipelinePlan; readonly variables: GivenVariables }> {
   const { target } = trigger.job;
   if (target.kind === 'unsupported') throw new Rejection('invalidRequest', target.reason);
@@ -41,7 +46,7 @@ export async function planChild(
   }
   const variables = variablesOfChild(trigger);
   const root = { kind: 'trigger', include: target.include, position: target.position, readArtifact } as const;
-  const withValues = variablesForRules(variables, known);
+  const withValues = variablesForRules(variables, { known, refusesUnknownParts });
   const { plan, ...planned } = await planPipeline({ ...sources, root, inputs: {}, variables: withValues });
   if (plan === null) throw new Rejection('invalidRequest', `the child pipeline would be empty: ${planned.reason}`);
   return { ...planned, plan, variables };
@@ -81,7 +86,10 @@ function variablesOfChild({ job, path, given, dotenv }: Trigger): GivenVariables
  * Returns the variables with the private values that are known. Rules expand no references, so a variable that
  * refers to a private one becomes private too.
  */
-function variablesForRules(variables: GivenVariables, known: readonly CiVariable[]): GivenVariables {
+function variablesForRules(
+  variables: GivenVariables,
+  { known, refusesUnknownParts }: Pick<ChildConfigSources, 'known' | 'refusesUnknownParts'>,
+): GivenVariables {
   const project = revealPrivate(variables.project, known);
   const forwarded = variables.pipeline.map((variable) => revealCopy(variable, known));
   const all = new Variables([...inScope(project, null), ...forwarded]);
@@ -90,7 +98,10 @@ function variablesForRules(variables: GivenVariables, known: readonly CiVariable
     const hidden = parts.filter((part) => typeof part !== 'string');
     if (hidden.length === 0) return variable;
     const unknown = hidden.find(({ stored }) => stored);
-    if (unknown !== undefined) return { ...unknown, key: variable.key };
+    if (unknown !== undefined)
+      return refusesUnknownParts || keyOfOriginal(unknown) === variable.key
+        ? { ...unknown, key: variable.key }
+        : variable;
     const value = parts.map((part) => (typeof part === 'string' ? part : part.value)).join('');
     return { key: variable.key, value, private: true };
   });

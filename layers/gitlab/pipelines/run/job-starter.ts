@@ -234,6 +234,7 @@ export class JobStarter {
       repository: await uploadedRepository(this.#run),
       others: this.#local.others,
       known: this.#local.variables,
+      refusesUnknownParts: record.event !== undefined,
       onUnknownValue: this.#local.onUnknownValue,
       changes: async (ref) => (ref === null ? record.changes : this.#local.changesSince(ref)),
       readArtifact(job, path) {

@@ -2,7 +2,10 @@ import { expect, it } from 'vitest';
 import { planPipeline } from '../../../../../layers/gitlab/pipelines/plan/plan-pipeline.ts';
 import type { TriggerJob } from '../../../../../layers/gitlab/pipelines/plan/plan.ts';
 import { planChild } from '../../../../../layers/gitlab/pipelines/run/child-pipeline.ts';
-import { concealPrivate } from '../../../../../layers/gitlab/pipelines/variables/private-variables.ts';
+import {
+  concealPrivate,
+  variableOfSecret,
+} from '../../../../../layers/gitlab/pipelines/variables/private-variables.ts';
 import { Variables } from '../../../../../layers/gitlab/rules/job/variables.ts';
 import { requestOf } from '../plan/planning.ts';
 
@@ -35,4 +38,19 @@ it('a rule of a child sees the private value that its trigger job has in its env
   );
   expect(child.plan.jobs.map(({ name }) => name)).toEqual(['production']);
   expect(JSON.stringify(child.variables)).not.toContain('production');
+});
+
+it('a rule of a child compares the public part of a forwarded value, unless unknown parts are refused', async () => {
+  const trigger = { include: [{ artifact: 'child.yml', job: 'a' }] };
+  const b = { variables: { URL: 'https://$TOKEN@host' }, trigger };
+  const request = requestOf(JSON.stringify({ a: { stage: 'build', script: ':' }, b }));
+  const job = (await planPipeline(request)).plan!.jobs[1] as TriggerJob;
+  const config = JSON.stringify({ c: { script: ':', rules: [{ if: '$URL =~ /^https:/' }] } });
+  const plan = (refusesUnknownParts: boolean) =>
+    planChild(
+      { job, path: ['b'], given: { ...request.variables, project: [variableOfSecret('TOKEN')] }, dotenv: [] },
+      { ...request, known: [], refusesUnknownParts, readArtifact: async () => Buffer.from(config) },
+    );
+  expect((await plan(false)).plan.jobs).toHaveLength(1);
+  await expect(plan(true)).rejects.toThrow('is in a secret');
 });
