@@ -160,9 +160,10 @@ export class PipelineControllers {
       const secret = revealSecret({ state: replica.state, sealer }, { project, name });
       return secret.kind === 'ready' ? [[name, secret.value] as const] : [];
     });
-    return {
-      secrets: new Map(secrets),
-      hosts: replica.state.of(GitlabTables).pipelineSettings.get(project)?.allowIncludes ?? [],
-    };
+    const group = replica.state.groups.get(pipeline.id);
+    // A fork without a network could send and get data through the includes of a generated child.
+    const isOffline = group?.trust === 'fork' && group.rights?.job?.network === 'none';
+    const allowed = replica.state.of(GitlabTables).pipelineSettings.get(project)?.allowIncludes ?? [];
+    return { secrets: new Map(secrets), hosts: isOffline ? [] : allowed };
   }
 }
