@@ -143,7 +143,6 @@ export class EventIntake {
     const judgement = judgeEvent(event, {
       current: seen?.position ?? null,
       head: head && { ...head, event: previous?.id ?? null, ...(isRewound && { isDoubted: true }) },
-      previous,
       isSourceOfRequest: isSourceOfRequest(replica.state, event),
       isProtectedBranch,
       isRepeated: ofCommit.some(({ id, ref }) => id !== event.id && ref === event.ref),
@@ -253,7 +252,7 @@ export class EventIntake {
     signal: AbortSignal,
   ): Promise<boolean> {
     if (trust !== 'protected' || event.isApproved || !isOfForge(event)) return false;
-    if (isDeliveredPush(event, head, this.#tables.repositoryEvents.get(head?.event ?? ''))) return false;
+    if (isDeliveredPush(event, head)) return false;
     if (head?.isDoubted) return true;
     if (head?.commit === commit) return false;
     if (head !== undefined)

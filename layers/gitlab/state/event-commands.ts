@@ -328,7 +328,8 @@ function acceptEvent(
     const full = refuseMoreRefs(changes.state, repository, earlier === undefined ? 1 : 0);
     if (full !== null) return failEvent(changes, repository, event, full);
     const isDoubted = step.kind === 'awaitApproval' && step.isDoubted;
-    changes.put(repositoryHeads, headKey(head), { ...head, ...(isDoubted && { isDoubted }) });
+    const doubt = isDoubted && { isDoubted, ...(earlier && { movedFrom: earlier.commit }) };
+    changes.put(repositoryHeads, headKey(head), { ...head, ...doubt });
     abandonEvent(changes, waiting, `the ${describeRef(event.ref)} has moved on to ${event.commit.slice(0, 8)}`);
   }
   if (step.kind === 'awaitApproval') {

@@ -1,6 +1,5 @@
 import { runInNewContext } from 'node:vm';
 import { braceExpand, Minimatch } from 'minimatch';
-import { RE2JS, RE2JSException } from 're2js';
 import { Rejection } from '../../../../src/base/errors.ts';
 
 /** The number of pairs of a path and a pattern above which GitLab assumes a match without comparing them. */
@@ -47,27 +46,38 @@ export function matchesGlobs(paths: readonly string[], globs: readonly string[])
   return paths.length * costly.length > MAX_COMPARISONS || globs.some((glob) => paths.some(globMatcher(glob)));
 }
 
+/** The anchors and classes of Ruby's regular expressions, as JavaScript writes them. */
+const RUBY_SYNTAX: Readonly<Record<string, string>> = {
+  '\\A': '^',
+  '\\z': '$',
+  '\\Z': '$',
+  '\\h': '\\p{AHex}',
+  '\\H': '\\P{AHex}',
+  '[:alnum:]': '\\p{Alpha}\\p{Nd}',
+  '[:alpha:]': '\\p{Alpha}',
+  '[:digit:]': '\\p{Nd}',
+  '[:lower:]': '\\p{Lower}',
+  '[:punct:]': '\\p{P}',
+  '[:space:]': '\\p{space}',
+  '[:upper:]': '\\p{Upper}',
+  '[:word:]': '\\p{Alpha}\\p{Nd}_',
+  '[:xdigit:]': '\\p{AHex}',
+};
+
 /**
  * Returns whether a regular expression matches any of the paths.
- * @param source the expression, which may use Ruby's anchors, and the lookaheads that RE2 lacks
+ * @param source the expression, which may use Ruby's anchors and classes, and the lookaheads that RE2 lacks
  * @throws Rejection `invalidRequest`
  */
 export function matchesRegexp(paths: readonly string[], source: string): boolean {
-  const anchors: Readonly<Record<string, string>> = { '\\A': '^', '\\z': '$', '\\Z': '$' };
   try {
-    // JavaScript would accept these classes, but with another meaning.
-    if (/\[:\^?[a-z]+:\]|(?<!\\)\\[pPhH]/.test(source)) {
-      const pattern = RE2JS.compile(source.replaceAll('\\Z', '\\z'));
-      return paths.some((path) => pattern.matcher(path).find());
-    }
-    const regexp = new RegExp(source.replaceAll(/\\./g, (escape) => anchors[escape] ?? escape));
+    const translated = source.replaceAll(/\\.|\[:[a-z]+:\]/g, (part) => RUBY_SYNTAX[part] ?? part);
+    // Without this flag, JavaScript takes classes for plain characters. With it, it refuses some needless escapes.
+    const regexp = new RegExp(translated, /\\[pP]\{|\[:\^?[a-z]+:\]/.test(translated) ? 'u' : '');
     const search = (): boolean => paths.some((path) => regexp.test(path));
     return runInNewContext('search()', { search }, { timeout: REGEXP_TIMEOUT_MS }) === true;
   } catch (error) {
-    const reason =
-      error instanceof SyntaxError || error instanceof RE2JSException
-        ? 'is invalid'
-        : `takes more than ${REGEXP_TIMEOUT_MS} ms`;
+    const reason = error instanceof SyntaxError ? 'is invalid' : `takes more than ${REGEXP_TIMEOUT_MS} ms`;
     throw new Rejection('invalidRequest', `regexp ${reason}`);
   }
 }

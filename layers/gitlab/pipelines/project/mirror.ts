@@ -164,6 +164,9 @@ async function fetchSubmodules(parent: Source, readable: readonly string[]): Pro
         await rm(source.folder, { recursive: true, force: true });
       await mkdir(source.folder, { recursive: true });
       await initialize(source.folder, source.url, commit);
+      // Git replaces the longest prefix, and `app.github.io` begins with the address of a connected `app`.
+      if (connected === undefined)
+        await git(source.folder, ['config', `url.${address}.git.insteadOf`, `${address}.git`]);
       await fetchCommit(source.folder, commit, connected ? undefined : AbortSignal.timeout(LIMITS.pipelineFetchMs));
     } catch (error) {
       if (connected !== undefined && namesServerError(errorMessage(error)))

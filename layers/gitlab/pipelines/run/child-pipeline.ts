@@ -30,6 +30,8 @@ export interface ChildConfigSources extends Pick<PlanRequest, 'repository' | 'ot
 
 type Trigger = Pick<PipelineJobStart<TriggerJob>, 'job' | 'path' | 'given' | 'dotenv'>;
 
+const NAME_PREFIX = 'QUORATE_NAME_OF_';
+
 /**
  * Plans the child pipeline of a trigger job.
  * @throws Rejection or InvalidConfig if there can be no child, which fails the trigger job
@@ -57,7 +59,7 @@ function variablesOfChild({ job, path, given, dotenv }: Trigger): GivenVariables
   const { yamlVariables, pipelineVariables } = job.forward;
   const forwarded = [
     ...(yamlVariables ? job.variables : []),
-    ...(pipelineVariables ? [...dotenv, ...given.pipeline] : []),
+    ...(pipelineVariables ? [...dotenv, ...given.pipeline.map(asWritten)] : []),
   ];
   const predefined = [
     ...given.predefined,
@@ -137,11 +139,17 @@ function forward(
   // A variable such as `TOKEN: $TOKEN` is not forwarded, because it would shadow the variable that it refers to.
   // Another one names that, so that a job which lists its inputs gets it too.
   if (parts.some((part) => typeof part !== 'string' && part.key === variable.key))
-    return [{ key: `QUORATE_NAME_OF_${variable.key}`, value: variable.key }];
+    return [{ key: NAME_PREFIX + variable.key, value: variable.key }];
   const written = parts.map((part) =>
     typeof part === 'string' ? part.replaceAll('$', () => '$$') : `\${${part.key}}`,
   );
   return [{ ...variable, value: written.join('') }];
+}
+
+/** Turns what `forward` has made of `TOKEN: $TOKEN` back, so that it overrides other forwarded values of that name. */
+function asWritten(variable: CiVariable): CiVariable {
+  const { key, value } = variable;
+  return key === NAME_PREFIX + value ? { key: value, value: `$${value}` } : variable;
 }
 
 function hasNestedReference({ value }: CiVariable, own: Variables): boolean {

@@ -10,8 +10,6 @@ export interface RefFacts {
   /** Where the forge has the ref now, or null if it is deleted or closed. */
   readonly current: RefPosition | null;
   readonly head: RepositoryHead | undefined;
-  /** The event of that head. */
-  readonly previous?: Pick<EventWithRef, 'before'> | undefined;
   /** Whether the ref is the branch of an open pull request, which needs its jobs. */
   readonly isSourceOfRequest?: boolean;
   readonly isProtectedBranch?: boolean;
@@ -42,7 +40,7 @@ export function judgeEvent(event: EventWithRef, facts: RefFacts): Judgement {
     return { kind: 'end', stage: { kind, reason }, isRefGone: current === null };
   }
   // The comparison of refs has found this push before its delivery has arrived.
-  if (head?.isDoubted && isDeliveredPush(event, head, facts.previous)) return { kind: 'accept' };
+  if (head?.isDoubted && isDeliveredPush(event, head)) return { kind: 'accept' };
   if (head?.event && head.event !== event.id && !hasMoved(head, current)) {
     const reason = `the ${name} has not changed since an earlier event`;
     return { kind: 'end', stage: { kind: 'ignored', reason }, isRefGone: false };

@@ -85,17 +85,18 @@ export function isOfForge({ cause }: Pick<RepositoryEvent, 'cause'>): boolean {
 /**
  * Returns whether the event delivers the push that has moved its ref, and nobody has restarted it. A test of the webhook
  * or the replay of an old delivery does not begin where the cluster knew the branch. A deletion names no commit.
- * @param previous the event of the ref's head
  */
 export function isDeliveredPush(
   { cause, ref, commit, pushedFrom, restartedBy }: EventWithRef,
-  head: Pick<RepositoryHead, 'commit'> | undefined,
-  previous: Pick<RepositoryEvent, 'before'> | undefined,
+  head: Pick<RepositoryHead, 'commit' | 'isDoubted' | 'movedFrom'> | undefined,
 ): boolean {
   if (cause !== 'delivery' || restartedBy !== undefined) return false;
-  if (parseRef(ref).kind === 'tag') return true;
-  const known = head?.commit === commit ? previous?.before : head?.commit;
-  return commit !== null && pushedFrom !== commit && (known === undefined || pushedFrom === known);
+  // The delivery of a tag names no commits, so it may be any replay.
+  if (parseRef(ref).kind === 'tag') return head?.isDoubted !== true;
+  if (commit === null || pushedFrom === commit) return false;
+  // The event of the push that has created the branch may have been superseded by this one.
+  if (head === undefined) return true;
+  return pushedFrom === (head.commit === commit ? (head.movedFrom ?? '0'.repeat(commit.length)) : head.commit);
 }
 
 /** Returns whether the event counts for the statuses of its commit. */

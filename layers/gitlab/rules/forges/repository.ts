@@ -78,6 +78,8 @@ export interface RepositoryHead extends RefPosition {
   readonly event: string | null;
   /** Set while a protected ref waits for approval because nobody is known to have pushed this commit to it. */
   readonly isDoubted?: true;
+  /** Where a doubted ref was before, unless it has appeared. */
+  readonly movedFrom?: string;
   /**
    * The commit since which the ref's changes are untested, or null if all are. It is set when the head's event ends
    * without a result, and stays after that event is removed.

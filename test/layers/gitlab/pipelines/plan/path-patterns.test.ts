@@ -44,5 +44,6 @@ test('a regexp can exclude a folder', () => {
 test('a regexp can have the classes of POSIX and Unicode', () => {
   expect(matchesRegexp(['src/main.go'], '\\Asrc/[[:alnum:]_]+\\.go\\z')).toBe(true);
   expect(matchesRegexp(['é'], '\\A\\p{L}\\Z')).toBe(true);
-  expect(() => matchesRegexp(['a'], '\\h')).toThrow('regexp is invalid');
+  expect(matchesRegexp(['über/1f'], '\\A(?!docs/)[[:alpha:]]+/\\h+\\z')).toBe(true);
+  expect(() => matchesRegexp(['a'], '[[:graph:]]')).toThrow('regexp is invalid');
 });

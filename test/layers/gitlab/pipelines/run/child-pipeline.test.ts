@@ -54,3 +54,18 @@ it('a rule of a child compares the public part of a forwarded value, unless unkn
   expect((await plan(false)).plan.jobs).toHaveLength(1);
   await expect(plan(true)).rejects.toThrow('is in a secret');
 });
+
+it('a private variable that a parent has forwarded overrides one of the next trigger job', async () => {
+  const configWith = (value: string) => {
+    const trigger = { include: [{ artifact: 'child.yml', job: 'a' }], forward: { pipeline_variables: true } };
+    return JSON.stringify({ a: { stage: 'build', script: ':' }, b: { variables: { TOKEN: value }, trigger } });
+  };
+  const request = requestOf(configWith('$TOKEN'));
+  const sources = { ...request, known: [], readArtifact: async () => Buffer.from(configWith('other')) };
+  const job = (await planPipeline(request)).plan!.jobs[1] as TriggerJob;
+  const given = { ...request.variables, project: [variableOfSecret('TOKEN')] };
+  const child = await planChild({ job, path: ['b'], given, dotenv: [] }, sources);
+  const inner = { job: child.plan.jobs[1] as TriggerJob, path: ['b', 'b'], given: child.variables, dotenv: [] };
+  const { plan, variables } = await planChild(inner, sources);
+  expect(Variables.ofJob(variables, plan.jobs[0]!).parts('$TOKEN')).toMatchObject([{ stored: true, value: 'TOKEN' }]);
+});

@@ -23,16 +23,19 @@ it('starts nothing for a repeated, late or invented delivery', () => {
 
 it('runs a push that has waited for approval only because its delivery was late', () => {
   const head = { commit: commitId(2), event: 'earlier', isDoubted: true } as RepositoryHead;
-  expect(judge(2, { head })).toMatchObject({ kind: 'accept' });
+  const pushedFrom = commitId(0);
+  expect(judge(2, { head }, { pushedFrom })).toMatchObject({ kind: 'accept' });
   for (const fields of [{ commit: null }, { restartedBy: 'token:dev' }, { cause: 'poll' }] as const)
-    expect(judge(2, { head }, fields)).toMatchObject({ stage: { kind: 'ignored' } });
+    expect(judge(2, { head }, { pushedFrom, ...fields })).toMatchObject({ stage: { kind: 'ignored' } });
 });
 
 it('takes neither a test of the webhook nor a replay for the push that has set a branch back', () => {
   const head = { commit: commitId(2), event: 'earlier', isDoubted: true } as RepositoryHead;
-  const kindFor = (from: number, previous: object) => judge(2, { head, previous }, { pushedFrom: commitId(from) }).kind;
-  expect([1, 2, 3].map((from) => kindFor(from, { before: commitId(3) }))).toEqual(['end', 'end', 'accept']);
-  expect([0, 2].map((from) => kindFor(from, {}))).toEqual(['accept', 'end']);
+  const kindFor = (from: number, fields: object) =>
+    judge(2, { head: { ...head, ...fields } }, { pushedFrom: commitId(from) }).kind;
+  expect([1, 2, 3].map((from) => kindFor(from, { movedFrom: commitId(3) }))).toEqual(['end', 'end', 'accept']);
+  expect([0, 1, 2].map((from) => kindFor(from, {}))).toEqual(['accept', 'end', 'end']);
+  expect(judge(2, { head }, { ref: 'refs/tags/v1', commit: null }).kind).toBe('end');
 });
 
 it.each(['web', 'schedule'] as const)('fails a run by %s of a protected branch that nobody has pushed', (cause) => {
