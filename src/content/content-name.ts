@@ -18,6 +18,8 @@ export interface ContentName extends NamedContent {
   readonly owner: string;
   /** Set on an image that a job of an unprotected ref set last. Such jobs may then replace and delete it. */
   readonly byUnprotectedJob?: true;
+  /** Set on an image that an `unverified` writer set last. Such writers may then replace and delete it. */
+  readonly byUnverifiedWriter?: true;
   /** Set on an image's manifest that has lost its last tag, or belongs only to a manifest that has. */
   readonly replaced?: true;
   /** Set on an image's manifest that is never marked as replaced (`pinImages`). */
@@ -166,4 +168,14 @@ export function permitNames(
   if (found === undefined) return null;
   const what = found.space === CACHE_SPACE ? 'caches' : 'images';
   return refuse('forbidden', `changing ${what} also needs the scope jobs:write, because jobs run what is in them`);
+}
+
+/**
+ * A caller that may not change the caches and images of protected refs. An `unverified` one acts for a person, and is
+ * barred only because its project demands verified refs. The code of a branch must not replace its images either.
+ */
+export type BarredWriter = 'unprotectedJob' | 'unverified';
+
+export function mayReplaceImage(writer: BarredWriter, { byUnprotectedJob, byUnverifiedWriter }: ContentName): boolean {
+  return byUnprotectedJob === true || (writer === 'unverified' && byUnverifiedWriter === true);
 }

@@ -28,7 +28,16 @@ export const contentNameView = z
 export type ContentNameView = Wire<typeof contentNameView>;
 
 export function toContentNameView(record: ContentName): ContentNameView {
-  const { ttlMs, createdAt, changedAt, usedAt, byUnprotectedJob: _, sizes: _sizes, ...rest } = record;
+  const {
+    ttlMs,
+    createdAt,
+    changedAt,
+    usedAt,
+    byUnprotectedJob: _,
+    byUnverifiedWriter: _by,
+    sizes: _sizes,
+    ...rest
+  } = record;
   const expiresAt = expiryOfName(record);
   return {
     ...rest,

@@ -1,9 +1,10 @@
 import { type Refusal, refuse } from '../../base/refusal.ts';
 import {
-  type ContentName,
+  type BarredWriter,
   IMAGE_SPACE,
   isProtectedCache,
   isProtectedKey,
+  mayReplaceImage,
   nameKey,
   type NameReference,
 } from '../../content/content-name.ts';
@@ -33,15 +34,19 @@ export function isUnprotectedJob(state: ClusterState, { spec, plan, inCi, trust 
   return clusterHas(state, 'protectedRefs') && !isOfProtectedRef(spec) && (inCi === true || spec.access !== 'project');
 }
 
-/** Returns whether a caller may not change the protected caches and images of these projects. */
-export function isUnprotectedWriter(
+/** Returns why a caller may not change the protected caches and images of these projects, or null if it may. */
+export function classifyWriter(
   state: ClusterState,
   caller: Caller,
   names: readonly Pick<NameReference, 'project'>[],
-): boolean {
+): BarredWriter | null {
+  if (caller.kind === 'job' && isUnprotectedJob(state, caller.job)) {
+    const { spec, inCi, trust } = caller.job;
+    return trust === undefined && inCi !== true && spec.access === 'project' ? 'unverified' : 'unprotectedJob';
+  }
   const isBarred = (project: string): boolean =>
     requiresVerifiedRefs(state, project) && !mayIn(caller, 'secrets:write', project);
-  return isUnprotectedCaller(state, caller) || names.some(({ project }) => isBarred(project));
+  return names.some(({ project }) => isBarred(project)) ? 'unverified' : null;
 }
 
 export function isUnprotectedCaller(state: ClusterState, caller: Caller): boolean {
@@ -84,18 +89,20 @@ export function withoutProtectedLabel(spec: JobSpec): JobSpec {
 
 /**
  * Refuses a change of protected caches or images.
- * @param changed the names that an unprotected job wants to set or delete
+ * @param changed the names that the writer wants to set or delete
  */
-export function refuseProtectedNames({ names }: ClusterState, changed: readonly NameReference[]): Refusal | null {
+export function refuseProtectedNames(
+  { names }: ClusterState,
+  writer: BarredWriter,
+  changed: readonly NameReference[],
+): Refusal | null {
   if (changed.some(isProtectedCache)) return PROTECTED_CACHE;
-  const image = changed.find((name) => isProtectedImage(names.get(nameKey(name))));
+  const image = changed
+    .flatMap((name) => names.get(nameKey(name)) ?? [])
+    .find((known) => known.space === IMAGE_SPACE && !mayReplaceImage(writer, known));
   if (image === undefined) return null;
   return refuse(
     'forbidden',
     `a job of an unprotected ref cannot replace or delete ${image.project}/${image.name}, because no such job pushed it: use another tag, or delete it with a token of the project`,
   );
-}
-
-function isProtectedImage(name: ContentName | undefined): boolean {
-  return name?.space === IMAGE_SPACE && name.byUnprotectedJob !== true;
 }

@@ -29,7 +29,7 @@ import {
 import { manifestDeletion } from '../../content/images/manifest-links.ts';
 import { nameOfImage } from '../../content/images/repository.ts';
 import { permitWithAccess } from '../access/delegation.ts';
-import { isUnprotectedWriter, refuseProtectedNames } from '../admission/protected-refs.ts';
+import { classifyWriter, refuseProtectedNames } from '../admission/protected-refs.ts';
 import { MIRROR_CACHE } from '../admission/verified-refs.ts';
 import { isMirrorCache } from '../../jobs/ref-trust.ts';
 import { refuseFullStorage, refuseOverShare } from '../admission/quotas.ts';
@@ -39,6 +39,8 @@ import { type ChangeSet, DONE } from '../tables/change-set.ts';
 import { clusterHas } from '../tables/cluster-level.ts';
 import type { ClusterState } from '../tables/state.ts';
 import { defineLogCommand } from './definition.ts';
+
+const MARKS = { unprotectedJob: { byUnprotectedJob: true }, unverified: { byUnverifiedWriter: true } } as const;
 
 export type NewName = NameReference & NamedContent;
 
@@ -97,11 +99,11 @@ export const changeNames = defineLogCommand({
     if (forbidden !== null) return forbidden;
     const setsMirror = given.some(({ space, name }) => space === CACHE_SPACE && isMirrorCache(name));
     if (setsMirror && caller.kind !== 'system' && clusterHas(state, 'repositories')) return MIRROR_CACHE;
-    const isUnprotected = isUnprotectedWriter(state, caller, [...given, ...deleted]);
+    const barred = classifyWriter(state, caller, [...given, ...deleted]);
     // An unprotected ref may push the same image as a protected ref. The push succeeds but leaves the existing names
     // unchanged, because jobs of unprotected refs could otherwise replace or delete them later.
-    const set = isUnprotected ? given.filter((name) => !isKnownImage(state, name)) : given;
-    const denied = isUnprotected ? refuseProtectedNames(state, [...set, ...deleted]) : null;
+    const set = barred ? given.filter((name) => !isKnownImage(state, name)) : given;
+    const denied = barred && refuseProtectedNames(state, barred, [...set, ...deleted]);
     if (denied !== null) return denied;
     const tooLarge = set.find(({ space, bytes }) => space === CACHE_SPACE && bytes > LIMITS.cacheBytes);
     if (tooLarge !== undefined) {
@@ -118,7 +120,7 @@ export const changeNames = defineLogCommand({
     const formerImages = trackedImages(state, [...leaving, ...set]).flatMap(
       (name) => state.names.get(nameKey(name)) ?? [],
     );
-    if (isUnprotected) pinImages(changes, trackedImages(state, set));
+    if (barred) pinImages(changes, barred, trackedImages(state, set));
     for (const name of leaving) changes.put(state.names, nameKey(name), null);
     let existed = set.length > 0;
     for (const { space, project, name, digest, content, parts, bytes, sizes, attributes, ttlMs } of set) {
@@ -128,7 +130,7 @@ export const changeNames = defineLogCommand({
       const by = caller.kind === 'system' ? (owner ?? caller.id) : caller.id;
       const times = { createdAt: known?.createdAt ?? now.at, changedAt: now.at, usedAt: now.at };
       const what = { digest, content, parts, bytes, ...(sizes !== undefined && { sizes }), attributes, ttlMs };
-      const mark = isUnprotected && space === IMAGE_SPACE && { byUnprotectedJob: true as const };
+      const mark = barred && space === IMAGE_SPACE && MARKS[barred];
       changes.put(state.names, key, { space, project, name, ...what, owner: by, ...mark, ...times });
     }
     notePushedImages(changes, trackedImages(state, given));
@@ -249,9 +251,8 @@ export const deleteManifest = defineLogCommand({
     if (deletion.kind === 'listed') {
       return refuse('conflict', `delete the index ${deletion.index} first, which lists this manifest`);
     }
-    const denied = isUnprotectedWriter(changes.state, caller, [{ project }])
-      ? refuseProtectedNames(changes.state, deletion.names)
-      : null;
+    const barred = classifyWriter(changes.state, caller, [{ project }]);
+    const denied = barred && refuseProtectedNames(changes.state, barred, deletion.names);
     if (denied !== null) return denied;
     deleteImage(changes, deletion.names);
     return DONE;

@@ -1,7 +1,13 @@
 // This file keeps `ContentName.replaced` up to date. A manifest is held (kept alive) by its tags, by the indexes that
 // list it and by its subject. It becomes replaced when the last of these is gone or replaced. A manifest that nothing
 // has ever held is not replaced, because its users know it by its digest.
-import { type ContentName, IMAGE_SPACE, nameKey } from '../../content/content-name.ts';
+import {
+  type BarredWriter,
+  type ContentName,
+  IMAGE_SPACE,
+  mayReplaceImage,
+  nameKey,
+} from '../../content/content-name.ts';
 import { isIndex, type RepositoryLinks } from '../../content/images/manifest-links.ts';
 import { isManifestName, pathOfImage, prefixesOf } from '../../content/images/repository.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
@@ -79,12 +85,12 @@ export function noteRemovedImages(changes: ChangeSet, former: readonly ContentNa
  * Pins the unheld manifests that these names refer to. Call this before a job of an unprotected ref sets the names.
  * Such a job could otherwise delete the images of others, by tagging one that has no tag and then moving that tag.
  */
-export function pinImages(changes: ChangeSet, images: readonly Image[]): void {
+export function pinImages(changes: ChangeSet, writer: BarredWriter, images: readonly Image[]): void {
   const { names } = changes.state;
   for (const image of images) {
     for (const digest of [image.digest, ...image.parts]) {
       const manifest = manifestOf(names, image, digest);
-      if (manifest === undefined || manifest.byUnprotectedJob === true || !isUnheld(names, manifest)) continue;
+      if (manifest === undefined || mayReplaceImage(writer, manifest) || !isUnheld(names, manifest)) continue;
       changes.put(names, nameKey(manifest), { ...manifest, pinned: true });
     }
   }

@@ -480,6 +480,18 @@ describe('protected refs', () => {
     expect(replica.propose(job, [push('1', OLD), remove(NEW)])).toEqual([FORBIDDEN, FORBIDDEN]);
   });
 
+  it("do not leave a submitter's images to other jobs if the project demands verified refs", () => {
+    const { replica, job } = withJob(BRANCH);
+    replica.system({ kind: 'raiseLevel', level: 5 }, { kind: 'raiseLevel', level: 6 });
+    replica.system(teamToken('dev', { scopes: ROLES.submitter }));
+    const settings: Command = { kind: 'setPipelineSettings', project: 'a', set: [], remove: [], protectedBy: 'forge' };
+    expect(replica.propose(TEAM, [settings, push('base', OLD)])).toEqual([OK, OK]);
+    const submitter = bearer('dev');
+    expect(replica.propose(submitter, [push('base', NEW), push('own', NEW)])).toEqual([FORBIDDEN, OK]);
+    expect(replica.propose(job, [push('own', OLD), untag('own')])).toEqual([FORBIDDEN, FORBIDDEN]);
+    expect(replica.propose(submitter, [push('own', OLD)])).toEqual([OK]);
+  });
+
   it('are ordinary ones in the logs of level 3', () => {
     const replica = withTeam();
     replica.propose(TEAM, [push('1', OLD)]);
