@@ -483,7 +483,7 @@ describe('protected refs', () => {
   it("do not leave a submitter's images to other jobs if the project demands verified refs", () => {
     const { replica, job } = withJob(BRANCH);
     replica.system({ kind: 'raiseLevel', level: 5 }, { kind: 'raiseLevel', level: 6 });
-    replica.system(teamToken('dev', { scopes: ROLES.submitter }));
+    replica.propose(ADMIN, [teamToken('dev', { scopes: ROLES.submitter })]);
     const settings: Command = { kind: 'setPipelineSettings', project: 'a', set: [], remove: [], protectedBy: 'forge' };
     expect(replica.propose(TEAM, [settings, push('base', OLD)])).toEqual([OK, OK]);
     const submitter = bearer('dev');
