@@ -1,5 +1,8 @@
-/** The part of a build cache that holds an entry. Jobs of unprotected refs write to `unprotected`. */
-export type CacheSection = 'protected' | 'unprotected';
+/**
+ * The part of a build cache that holds an entry. Jobs of unprotected refs write to `unprotected`. In a project that
+ * demands verified refs, tokens that belong to no job write to `unverified`, which no branch can change.
+ */
+export type CacheSection = 'protected' | 'unverified' | 'unprotected';
 
 /**
  * Maps the section that a caller writes to the sections that it reads, in order. Builds execute cached content, so
@@ -8,5 +11,6 @@ export type CacheSection = 'protected' | 'unprotected';
  */
 export const READ_SECTIONS: Readonly<Record<CacheSection, readonly CacheSection[]>> = {
   protected: ['protected'],
+  unverified: ['protected', 'unverified'],
   unprotected: ['protected', 'unprotected'],
 };

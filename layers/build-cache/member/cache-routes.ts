@@ -93,12 +93,10 @@ function route(
  */
 async function sectionOf({ core }: CacheContext, identity: Identity, project: string): Promise<CacheSection> {
   const { principal, isUnprotectedJob, hasLocalChanges } = identity;
-  const isProtected = await core.state.read('stale', (state) =>
-    principal.job === undefined
-      ? !requiresVerifiedRefs(state, project)
-      : clusterHas(state, 'protectedRefs') && !isUnprotectedJob && !hasLocalChanges,
-  );
-  return isProtected ? 'protected' : 'unprotected';
+  return await core.state.read('stale', (state): CacheSection => {
+    if (principal.job === undefined) return requiresVerifiedRefs(state, project) ? 'unverified' : 'protected';
+    return clusterHas(state, 'protectedRefs') && !isUnprotectedJob && !hasLocalChanges ? 'protected' : 'unprotected';
+  });
 }
 
 async function getEntry(

@@ -19,7 +19,7 @@ export interface CachePartition {
 /** Returns the name of an entry in the table of results (docs/internals/formats.md#the-action-cache). */
 export function entryName({ instance, section }: CachePartition, subject: string): ResultName {
   const project = instance === '' ? DEFAULT_NAME : instance;
-  const prefix = section === 'protected' ? '' : 'unprotected ';
+  const prefix = section === 'protected' ? '' : `${section} `;
   return { project, key: hash('sha256', `${project}\n${prefix}${subject}`) };
 }
 
@@ -67,7 +67,7 @@ export class CacheSections {
       isRestricted = await this.#core.requiresVerifiedRefs(project);
       this.#requiresVerifiedRefs.set(project, isRestricted);
     }
-    return isRestricted ? 'unprotected' : 'protected';
+    return isRestricted ? 'unverified' : 'protected';
   }
 
   /**

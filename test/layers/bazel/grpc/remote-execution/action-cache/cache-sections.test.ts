@@ -48,6 +48,7 @@ it('keeps the entries of a protected job with local changes apart', async () => 
 
 it('keeps the entries of tokens apart in a project that trusts only its forge', async () => {
   const sections = new CacheSections({ clusterHas: async () => true, requiresVerifiedRefs: async () => true });
-  expect(await sections.ofCaller(DEVELOPER, 'shop')).toBe('unprotected');
+  expect(await sections.ofCaller(DEVELOPER, 'shop')).toBe('unverified');
+  expect(await sections.ofCaller(BRANCH, 'shop')).toBe('unprotected');
   expect(await sections.ofCaller(MAIN, 'shop')).toBe('protected');
 });
