@@ -25,6 +25,7 @@ import type { StoredPack } from './packs/pack-catalog.ts';
 import type { PackedHistory } from './packs/pack-history.ts';
 import { type CheckoutContents, temporaryFolder } from './scratch.ts';
 import type { Gitlink } from './snapshot.ts';
+import { submoduleName } from './submodule-name.ts';
 
 /**
  * The trees that the jobs of a pipeline get. `files` lacks the git packs that the cluster has from earlier pipelines.
@@ -143,7 +144,7 @@ function fetchedRefs(
   { CI_PIPELINE_ID: id, CI_COMMIT_TAG: tag, CI_COMMIT_BRANCH: branch, ...event }: VariableValues,
   depth: number,
 ): readonly string[] {
-  // With all branches, a merge request also gets its source branch. That of a fork must not hide one that jobs compare with.
+  // With all branches, a merge request also gets its source branch. That of a fork must not hide the base.
   const source = event['CI_MERGE_REQUEST_SOURCE_BRANCH_NAME'];
   const isOfFork = event['CI_MERGE_REQUEST_SOURCE_PROJECT_PATH'] !== event['CI_MERGE_REQUEST_PROJECT_PATH'];
   const hidesBase =
@@ -304,18 +305,6 @@ async function findSubmodulesIn(cleanup: AsyncDisposableStack, parent: Available
     }
   }
   return found;
-}
-
-/**
- * Returns the name of the submodule at a path, or null. Like git, it ignores a name that would lead out of
- * `.git/modules`.
- */
-export function submoduleName(settings: ReadonlyMap<string, string>, path: string): string | null {
-  for (const [key, value] of settings) {
-    const [, name] = /^submodule\.(.+)\.path$/.exec(key) ?? [];
-    if (name !== undefined && value === path && !name.split('/').includes('..')) return posix.normalize(name);
-  }
-  return null;
 }
 
 /**

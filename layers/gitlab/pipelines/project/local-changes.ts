@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { git } from '../../../../node/client/git.ts';
 import type { VariableValues } from '../../rules/job/variables.ts';
 import type { Checkout } from './checkout.ts';
-import { submoduleName } from './job-trees.ts';
+import { submoduleName } from './submodule-name.ts';
 
 /** What a pipeline runs on that the server of its repository does not have. */
 export type LocalChanges = 'uncommitted files' | 'unpushed commits';
@@ -41,14 +41,10 @@ async function hasChangedSubmodule(checkout: Checkout): Promise<boolean> {
     const folder = join(checkout.folder, path);
     // Jobs do not get a nested repository that is no submodule.
     if (submoduleName(settings, path) === null || !existsSync(join(folder, '.git'))) continue;
-    const status = git(folder, ['status', '--porcelain', '--untracked-files=normal', '--ignore-submodules=none']);
-    if (
-      await status.then(
-        ({ length }) => length > 0,
-        () => true,
-      )
-    )
-      return true;
+    const status = ['status', '--porcelain', '--untracked-files=normal', '--ignore-submodules=none'];
+    // A submodule that git cannot read is not known to be unchanged.
+    const printed = await git(folder, status).catch(() => null);
+    if (printed === null || printed.length > 0) return true;
   }
   return false;
 }

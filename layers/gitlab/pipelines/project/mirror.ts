@@ -6,8 +6,8 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import { nameOfRepository } from '../../rules/forges/repository.ts';
 import type { Preparation } from '../../rules/forges/preparation.ts';
 import { commitOf } from './checkout.ts';
-import { submoduleName } from './job-trees.ts';
 import { GitSnapshot } from './snapshot.ts';
+import { submoduleName } from './submodule-name.ts';
 
 // The job that prepares an event fetches into a bare repository, its mirror, which later jobs on its machine use again.
 

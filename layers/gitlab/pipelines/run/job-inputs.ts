@@ -25,7 +25,7 @@ const PARENT_SYSTEM = 'QUORATE_REUSE_PARENT_SYSTEM';
 const FRESH = 'QUORATE_REUSE_FRESH';
 /** The variable with the hashes of `cache:key:files`, which puts those files into the key even if they are not listed. */
 const CACHE_KEYS = 'QUORATE_CACHE_KEYS';
-/** A job with a list never gets these settings. They would change its key, and its result would not replace the earlier one. */
+/** A job with a list never gets these settings. With another key, its result would not replace the earlier one. */
 const OUTSIDE_KEY: ReadonlySet<string> = new Set([MAX_AGE, PARENT_MAX_AGE, FRESH]);
 const SETTINGS: ReadonlySet<string> = new Set([INPUTS, SYSTEM, PARENT_SYSTEM, ...OUTSIDE_KEY]);
 
@@ -256,7 +256,7 @@ export function withDeclaredVariables(job: CiJob, declared: DeclaredInputs): CiJ
     cacheName: (key, cache) => job.cacheName(mayStoreIn(cache) ? `${key} (inputs ${listHash})` : key, cache),
     variables: [...job.variables.filter((variable) => given.has(variable)), ...cacheKeysOf(job)],
     publicKeys: job.publicKeys.filter((key) => keys.has(key)),
-    // The names of caches may still use the other variables, because no key covers these names.
+    // The names of caches, which no key covers, and the settings of the runner may still use the other variables.
     unmasked: [...job.unmasked, ...job.variables.filter((variable) => !given.has(variable) && !variable.private)],
   };
 }
