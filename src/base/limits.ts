@@ -398,6 +398,8 @@ export const LIMITS = {
   testHistoryBytes: 16 * 1024 * 1024,
   /** Results of one test in the history of a branch. */
   testHistorySamples: 50,
+  /** Runs in the history of a branch that are kept beyond that, because each is the latest of its kind and pool. */
+  testHistoryBaselines: 200,
   /** Branches of one test suite that have a history. */
   testHistoryBranches: 100,
   /** How long the history of a branch is kept without a run. */

@@ -18,7 +18,7 @@ import type { Framework } from './frameworks/common/framework.ts';
 import { EarlierTry, passedTestsOf } from './history/earlier-try.ts';
 import { identifySuite, type SuiteIdentity } from './history/identify-suite.ts';
 import { openHistory, type SuiteHistory } from './history/open-history.ts';
-import { shortHash } from './history/segment-store.ts';
+import { kindOf } from './history/run-kind.ts';
 import { hintsFor, noticesBeforeRun } from './project/differences.ts';
 import { findEnclosingJob, withRefOf } from './project/enclosing-job.ts';
 import { type LocatedProject, locateProject, type ProjectLocation } from './project/locate-project.ts';
@@ -181,8 +181,8 @@ export async function runTests(run: TestRun, signal: AbortSignal): Promise<RunRe
     // The coverage needs all tests to run.
     if (measured.length === 0) await earlierTry?.write(passedTestsOf(report));
     const end = { ...endOf(report, allowsEmpty), written: { report, folder: targets.folder } };
-    const selection = isBaseline ? selectionOf(run) : undefined;
-    await Promise.all([(await history)?.record(report, selection), recorder?.finish(end)]);
+    const kind = isBaseline ? kindOf(run) : undefined;
+    await Promise.all([(await history)?.record(report, kind), recorder?.finish(end)]);
     dependencies.onEvent({ kind: 'finished', report, page });
     return { ...report, allowsEmpty };
   } catch (error) {
@@ -345,25 +345,19 @@ function checkLostTests(run: TestRun, results: RunResults, history: SuiteHistory
   if (run.framework.script !== undefined && results.conclusion() === 'failed') return false;
   // The history has the names with their secrets masked, so the current names are masked for the comparison.
   const cases = report.cases.map((one) => maskNames(one, run.secrets));
-  const last = history?.lastRun(selectionOf(run)) ?? { cases: [], branch: 'own' };
+  const last = history?.lastRun(kindOf(run)) ?? { cases: [], branch: 'own', hasOtherList: false };
   const lost = findLostTests(last.cases, { ...report, cases });
   for (const text of describeLostTests(lost, last.branch)) run.dependencies.onEvent({ kind: 'notice', text });
-  // Tests that only another branch has do not count as gone, because they may be newer than the current branch.
-  const counted = last.branch === 'own' ? lost : { ...lost, gone: [] };
+  const counted = {
+    ...lost,
+    // Tests that only another branch has do not count as gone, because they may be newer than the current branch.
+    ...(last.branch === 'other' && { gone: [] }),
+    // A job ignores its list if a listed folder is gone. The tests that it then finds outside of the list replace none.
+    ...(last.hasOtherList && run.job?.spec.inputs?.only === undefined && { added: 0 }),
+  };
   const excess = checkSkipLimit(cases, counted, run.settings.maxSkipped ?? Infinity);
   if (excess !== null) results.fail({ pool: report.tests[0]?.pool ?? '' }, excess);
   return excess === null;
-}
-
-/**
- * Returns a hash of what selects the tests of a run. Only runs with equal hashes are compared, because another command,
- * other filters or another list of inputs are meant to have other tests.
- */
-function selectionOf({ settings, job }: TestRun): string {
-  const { command, list, patterns, marathonFilters, poolBy, android } = settings;
-  const chosen = [command, list, patterns, marathonFilters, poolBy, android?.outputs, android?.listingArgs];
-  // Without a list, the hash must stay the one that earlier versions have stored in the history.
-  return shortHash(JSON.stringify([...chosen, ...(job?.spec.inputs?.only ?? [])]));
 }
 
 function projectRequestOf(run: TestRun, signal: AbortSignal): ProjectFilesRequest {
@@ -384,12 +378,13 @@ function projectRequestOf(run: TestRun, signal: AbortSignal): ProjectFilesReques
 
 function siteRequestOf(run: TestRun, given: ProjectFilesRequest & Pick<SiteRequest, 'files' | 'cleanup'>): SiteRequest {
   const { suite, framework, job, secrets } = run;
-  const { project, poolBy = [], usesSerial } = run.settings;
+  const { project, poolBy = [], usesSerial, maxSkipped, history } = run.settings;
   const needsOne = framework.isOneTest === true && framework.script === undefined;
   const count = run.settings.workers.count ?? (needsOne && poolBy.length === 0 ? 1 : undefined);
   const workers = { ...run.settings.workers, count };
   const { onEvent } = run.dependencies;
-  return { ...given, suite, framework, project, poolBy, usesSerial, workers, job, secrets, onEvent };
+  const dependsOnHistory = maxSkipped !== undefined && history === 'use';
+  return { ...given, suite, framework, project, poolBy, usesSerial, workers, job, dependsOnHistory, secrets, onEvent };
 }
 
 function openSite({ dependencies: { client }, targets }: TestRun, request: SiteRequest): Promise<Site<CopyWorkspace>> {
@@ -404,5 +399,5 @@ function earlierTryOf(run: TestRun, request: SiteRequest, { contents, pools }: S
   const isRepeated = run.settings.strategies.repetition !== undefined;
   if (script?.hasOtherSteps || updatesFiles || device || isRepeated || request.poolBy.length + pools.length > 1)
     return null;
-  return new EarlierTry(client, request, [selectionOf(run), run.settings.split, contents]);
+  return new EarlierTry(client, request, [kindOf(run).selection, run.settings.split, contents]);
 }

@@ -590,6 +590,67 @@ describe('reuse', needs('sandboxes'), () => {
     expect((await pipeline(path)).ran).toEqual(['whole', 'part']);
   });
 
+  describe('with --max-skipped', () => {
+    const configOf = (list: string | null, flags = '') =>
+      JSON.stringify({
+        tests: {
+          variables: list === null ? {} : { QUORATE_INPUTS: list },
+          script: `quorate test --max-skipped 0 ${flags} --list 'ls */*.sh' -- sh {test}`,
+        },
+      });
+
+    async function afterFirstRun(list: string | null, flags?: string) {
+      const { pipeline, quorate } = await team();
+      const tests = { 'a/one.sh': '', 'b/two.sh': '', 'c/three.sh': '' };
+      const folder = await projectFolder({ '.gitlab-ci.yml': configOf(list, flags), ...tests });
+      folder.commit();
+      await pipeline(folder.path);
+      const expectOneGone = async () => {
+        folder.commit();
+        const { code, stdout } = await quorate('pipeline', 'run', '-C', folder.path, '--cpu', '0.1');
+        expect(stdout).toContain('1 gone without replacement');
+        expect(code).toBe(1);
+      };
+      return { ...folder, run: () => pipeline(folder.path), expectOneGone };
+    }
+
+    it('fails if a listed folder is deleted, although the job then finds other tests', async () => {
+      const { git, expectOneGone } = await afterFirstRun('a b');
+      git('rm', '-r', 'b');
+      await expectOneGone();
+    });
+
+    it.for([{ first: null }, { first: 'a b c' }])(
+      'fails if a list that replaces $first leaves out a test',
+      async ({ first }) => {
+        const { write, expectOneGone } = await afterFirstRun(first);
+        write({ '.gitlab-ci.yml': configOf('a b') });
+        await expectOneGone();
+      },
+    );
+
+    it('passes if a folder moves together with its entry in the list', async () => {
+      const { git, write, commit, run } = await afterFirstRun('a b');
+      git('mv', 'b', 'd');
+      write({ '.gitlab-ci.yml': configOf('a d') });
+      commit();
+      expect((await run()).ran).toEqual(['tests']);
+    });
+
+    it('runs on a new branch, so that the next run there has a baseline', async () => {
+      const { git, run, expectOneGone } = await afterFirstRun('*/*.sh');
+      git('switch', '--create', 'topic');
+      expect((await run()).ran).toEqual(['tests']);
+      git('rm', '-r', 'b');
+      await expectOneGone();
+    });
+
+    it('reuses a job whose run has no history', async () => {
+      const { run } = await afterFirstRun('a b', '--no-history');
+      expect((await run()).ran).toEqual([]);
+    });
+  });
+
   it('gives the retry of a test run only the passed tests of one with the same variables', async () => {
     const { quorate } = await team();
     const tests = "quorate test --reuse --retries 0 --list 'echo a.sh' -- sh {test}";

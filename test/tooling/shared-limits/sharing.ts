@@ -87,7 +87,7 @@ const SEPARATE = [
   'testVideoBytes', 'testVideoParts',
   'testAllIgnoredBytes', 'testGitBytes', 'testGitContentBytes',
   'testStarts', 'testLauncherAnswerMs', 'testDependenciesTtlMs', 'testCachedProjects',
-  'testFileBytes', 'testApkEntryBytes', 'testHistoryBytes', 'testHistorySamples', 'testHistoryBranches', 'testHistoryTtlMs',
+  'testFileBytes', 'testApkEntryBytes', 'testHistoryBytes', 'testHistorySamples', 'testHistoryBaselines', 'testHistoryBranches', 'testHistoryTtlMs',
   'secretNameLength', 'secretBytes', 'jobSecrets', 'contentNameLength', 'namesAtOnce', 'contentParts',
   'residentCacheBytes', 'residentCacheTtlMs', 'cacheHardLinks',
   'nameTtlMaxMs', 'nameFallbacks', 'cacheBytes', 'manifestBytes', 'jobCaches', 'mirroredTagTtlMs',

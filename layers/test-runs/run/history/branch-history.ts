@@ -1,7 +1,16 @@
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { type CaseResult, qualifiedName, type Test } from '../../../../src/testing/test.ts';
 import type { CaseName } from '../results/lost-tests.ts';
-import { buildSegment, keysOfRun, mergeSamples, type RunSample, samplesIn, type HistorySegment } from './segment.ts';
+import {
+  buildSegment,
+  type HistoryRun,
+  type HistorySegment,
+  joinSamples,
+  keysOfRun,
+  mergeSamples,
+  type RunSample,
+  samplesIn,
+} from './segment.ts';
 
 /** A case, or a whole test such as a file. */
 export interface HistorySubject {
@@ -9,6 +18,17 @@ export interface HistorySubject {
   readonly name: string;
   /** Null for a whole test. */
   readonly suite: string | null;
+}
+
+/** Two runs are compared if they agree in one of these hashes. */
+export type RunKind = Required<Pick<HistoryRun, 'selection'>> & Pick<HistoryRun, 'job'>;
+
+/** The earlier run with which a run is compared. */
+export interface Baseline {
+  /** The cases that it has not skipped. */
+  readonly cases: readonly CaseName[];
+  /** Whether it had another list of inputs. */
+  readonly hasOtherList: boolean;
 }
 
 const SEPARATOR = '\0';
@@ -48,7 +68,7 @@ export class BranchHistory {
   }
 
   samples(key: string): readonly RunSample[] {
-    return mergeSamples(this.#holders.get(key)?.map((segment) => samplesIn(segment, key)) ?? []);
+    return mergeSamples(this.#sampleLists(key));
   }
 
   /** Returns the samples of a test. If it was not recorded as a whole, they are derived from its cases. */
@@ -59,21 +79,20 @@ export class BranchHistory {
     return whole.length > 0 ? whole : this.#sumOf(suite);
   }
 
-  /** Returns the cases that were not skipped in the latest run with this selection, or null if there is no such run. */
-  casesOfLastRun(selection: string): readonly CaseName[] | null {
-    const comparable = this.#segments.flatMap(({ runs }) => runs.filter((run) => run.selection === selection));
-    if (comparable.length === 0) return null;
-    const latest = comparable.reduce((last, { at }) => Math.max(last, at), -Infinity);
-    // Each pool is stored as a run of its own with the same time, and several segments may contain the same run. So all
-    // runs with the latest time are used, each once.
-    const runs = new Map(comparable.filter(({ at }) => at === latest).map((run) => [run.id, run]));
-    return [...runs.values()].flatMap(({ id, pool, outside }) => {
+  /** Returns the latest run of this kind, or null if there is none. */
+  baselineOf({ selection, job }: RunKind): Baseline | null {
+    const isComparable = (run: HistoryRun): boolean =>
+      run.selection === selection || (job !== undefined && run.job === job);
+    const runs = latestOf(this.#runs().filter(isComparable));
+    if (runs.length === 0) return null;
+    const cases = runs.flatMap(({ id, pool, outside }): readonly CaseName[] => {
       const keys = new Set(this.#segments.flatMap((segment) => keysOfRun(segment, id)));
       const outsideKeys = new Set(outside);
       return [...keys]
         .filter(isCaseKey)
         .map((key) => ({ ...caseOf(key), pool, ...(outsideKeys.has(key) && { outside: true }) }));
     });
+    return { cases, hasOtherList: runs.some((run) => run.selection !== selection) };
   }
 
   /**
@@ -82,8 +101,26 @@ export class BranchHistory {
    */
   toSegment(): HistorySegment {
     const since = Math.min(this.#lastRunAt, Date.now()) - LIMITS.testHistoryTtlMs;
-    const entries = this.#holders.keys().map((key) => [key, this.samples(key)] as const);
-    return buildSegment(entries.filter(([, samples]) => samples.some(({ at }) => at >= since)));
+    const entries = this.#holders.keys().map((key) => [key, joinSamples(this.#sampleLists(key))] as const);
+    const current = entries.filter(([, samples]) => samples.some(({ at }) => at >= since));
+    return buildSegment(current, this.#baselineIds());
+  }
+
+  #sampleLists(key: string): readonly (readonly RunSample[])[] {
+    return this.#holders.get(key)?.map((segment) => samplesIn(segment, key)) ?? [];
+  }
+
+  /** Returns each run once, although several segments may contain it. */
+  #runs(): readonly HistoryRun[] {
+    return [...new Map(this.#segments.flatMap(({ runs }) => runs.map((run) => [run.id, run]))).values()];
+  }
+
+  /** Returns the ids of the latest run of each kind. Runs of other kinds must not push out its samples. */
+  #baselineIds(): ReadonlySet<string> {
+    const comparable = this.#runs().filter(({ selection }) => selection !== undefined);
+    const kinds = Map.groupBy(comparable, ({ selection, job }) => `${selection} ${job}`);
+    const latest = [...kinds.values()].flatMap(latestOf).sort((a, b) => b.at - a.at);
+    return new Set(latest.slice(0, LIMITS.testHistoryBaselines).map(({ id }) => id));
   }
 
   /** Returns one sample of a suite for each run, summed from the last attempt of each of its cases. */
@@ -98,6 +135,12 @@ export class BranchHistory {
     }
     return mergeSamples(Array.from(sums.values(), (sum) => [sum]));
   }
+}
+
+/** Returns all runs with the latest time, because each pool is stored as a run of its own with the same time. */
+function latestOf(runs: readonly HistoryRun[]): readonly HistoryRun[] {
+  const latest = runs.reduce((last, { at }) => Math.max(last, at), -Infinity);
+  return runs.filter(({ at }) => at === latest);
 }
 
 function isCaseKey(key: string): boolean {

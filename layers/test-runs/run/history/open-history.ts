@@ -3,9 +3,8 @@ import type { QuorateClient } from '../../../../src/client/client.ts';
 import { isClientError } from '../../../../src/client/http/client-error.ts';
 import type { Report } from '../../../../src/testing/report.ts';
 import type { CaseResult, History, Sample } from '../../../../src/testing/test.ts';
-import type { CaseName } from '../results/lost-tests.ts';
 import type { RunReport, TestRunListener } from '../results/run-report.ts';
-import { BranchHistory, caseKey, testKey } from './branch-history.ts';
+import { type Baseline, BranchHistory, caseKey, type RunKind, testKey } from './branch-history.ts';
 import { defaultBranches, type SuiteIdentity } from './identify-suite.ts';
 import { clusterStore, localStore } from './segment-store.ts';
 import { buildSegment, type HistoryRun, type RunSample, type HistorySegment } from './segment.ts';
@@ -17,18 +16,16 @@ type Results = Pick<RunReport, 'startedAt' | 'cases' | 'tests'>;
 export interface SuiteHistory {
   /** Returns the samples of a test. If this branch has none, they come from the default or the most recent branch. */
   readonly samplesOf: History;
-  /** Returns the last run with this `HistoryRun.selection`, on this branch or else on the fallback branch. */
-  lastRun(selection: string): LastRun;
+  /** Returns the last run of this kind, on this branch or else on the fallback branch, or null if there is none. */
+  lastRun(kind: RunKind): LastRun | null;
   /**
    * Adds the results of a run.
-   * @param selection a hash of the command and filters; absent if later runs must not be compared with this run
+   * @param kind absent if later runs must not be compared with this run
    */
-  record(report: Results, selection?: string): Promise<void>;
+  record(report: Results, kind?: RunKind): Promise<void>;
 }
 
-export interface LastRun {
-  /** The cases that the run has not skipped. Empty if there is no such run. */
-  readonly cases: readonly CaseName[];
+export interface LastRun extends Baseline {
   readonly branch: 'own' | 'other';
 }
 
@@ -64,14 +61,14 @@ export async function openHistory(
       const samples = own?.samplesOf(test) ?? [];
       return samples.length > 0 ? samples : (fallback?.samplesOf(test) ?? []);
     },
-    lastRun(selection) {
-      const cases = own?.casesOfLastRun(selection) ?? null;
-      return cases === null
-        ? { cases: fallback?.casesOfLastRun(selection) ?? [], branch: 'other' }
-        : { cases, branch: 'own' };
+    lastRun(kind) {
+      const ofBranch = own?.baselineOf(kind);
+      if (ofBranch) return { ...ofBranch, branch: 'own' };
+      const ofFallback = fallback?.baselineOf(kind);
+      return ofFallback ? { ...ofFallback, branch: 'other' } : null;
     },
-    record: (results, selection) =>
-      stored.append(segmentOfReport(results, selection)).catch((error: unknown) => report('write', error)),
+    record: (results, kind) =>
+      stored.append(segmentOfReport(results, kind)).catch((error: unknown) => report('write', error)),
   };
 }
 
@@ -98,14 +95,14 @@ export function toSamples(
  * Returns the results of a test run as a segment. Each pool is stored as a run of its own, because a test that passes
  * in one pool and fails in another is not flaky.
  */
-function segmentOfReport({ startedAt, cases, tests }: Results, selection: string | undefined): HistorySegment {
+function segmentOfReport({ startedAt, cases, tests }: Results, kind: RunKind | undefined): HistorySegment {
   const segments = Array.from(
     Map.groupBy(tests, ({ pool }) => pool),
     ([pool, own]) => {
       const ownCases = cases.filter((one) => one.pool === pool && one.test !== null);
       const outside = ownCases.filter((one) => one.outside).map(caseKey);
       const run = { id: randomUUID(), at: Date.parse(startedAt), pool };
-      const comparison = selection === undefined ? {} : { selection, ...(outside.length > 0 && { outside }) };
+      const comparison = kind === undefined ? {} : { ...kind, ...(outside.length > 0 && { outside }) };
       return segmentOfRun({ ...run, ...comparison }, { tests: own, cases: ownCases });
     },
   );

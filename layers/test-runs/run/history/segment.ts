@@ -9,8 +9,10 @@ export interface HistoryRun {
   readonly id: string;
   readonly at: number;
   readonly pool: string;
-  /** A hash of the run's command and filters. If it is absent, later runs are not compared with this one. */
+  /** A hash of the run's command, filters and list of inputs. If it is absent, no later run is compared with this one. */
   readonly selection?: string;
+  /** A hash of the run's command and filters and of the name of its job, if it has a `selection` and such a job. */
+  readonly job?: string;
   /** The keys of the run's failures outside of cases, as in a hook. These disappear when they are repaired. */
   readonly outside?: readonly string[];
 }
@@ -49,6 +51,7 @@ const storedSegment = z.object({
       at: z.number().min(-LAST_TIME).max(LAST_TIME),
       pool: z.string(),
       selection: z.string().exactOptional(),
+      job: z.string().exactOptional(),
       outside: z.array(z.string()).exactOptional(),
     }),
   ),
@@ -60,14 +63,19 @@ const storedSegment = z.object({
 /**
  * Builds a segment, which keeps only the newest samples of each key.
  * @param entries each key once, with its samples in their order
+ * @param keptRuns the ids of the runs whose older samples are kept too
  */
-export function buildSegment(entries: Iterable<readonly [key: string, samples: readonly RunSample[]]>): HistorySegment {
+export function buildSegment(
+  entries: Iterable<readonly [key: string, samples: readonly RunSample[]]>,
+  keptRuns: ReadonlySet<string> = new Set(),
+): HistorySegment {
   const runs: HistoryRun[] = [];
   const indexes = new Map<string, number>();
   const series = new Map<string, readonly number[]>();
   for (const [key, samples] of entries) {
     const numbers: number[] = [];
-    for (const { run, ms, passed } of samples.slice(-LIMITS.testHistorySamples)) {
+    const firstNew = samples.length - LIMITS.testHistorySamples;
+    for (const { run, ms, passed } of samples.filter((sample, at) => at >= firstNew || keptRuns.has(sample.run.id))) {
       const index = indexes.getOrInsertComputed(run.id, () => runs.push(run) - 1);
       const ticks = ms > 0 ? Math.min(Math.round(ms * TICKS_PER_MS), MAX_TICKS) : 0;
       numbers.push(index, 2 * ticks + Number(passed));
@@ -97,11 +105,16 @@ export function keysOfRun({ runs, series }: HistorySegment, id: string): readonl
   return [...series].filter(([, numbers]) => hasSample(numbers)).map(([key]) => key);
 }
 
-/**
- * Merges lists of samples, and returns the newest samples, oldest first. The samples of a run come from the first list
- * that has any, so none counts twice.
- */
+/** Returns the newest samples of `joinSamples`. */
 export function mergeSamples(lists: readonly (readonly RunSample[])[]): readonly RunSample[] {
+  return joinSamples(lists).slice(-LIMITS.testHistorySamples);
+}
+
+/**
+ * Returns the samples of several lists, oldest first. The samples of a run come from the first list that has any, so none
+ * counts twice.
+ */
+export function joinSamples(lists: readonly (readonly RunSample[])[]): readonly RunSample[] {
   const filled = lists.filter(({ length }) => length > 0);
   if (filled.length <= 1) return filled[0] ?? [];
   const merged: RunSample[] = [];
@@ -109,7 +122,7 @@ export function mergeSamples(lists: readonly (readonly RunSample[])[]): readonly
   for (const list of filled) {
     for (const sample of list) if (sources.getOrInsert(sample.run.id, list) === list) merged.push(sample);
   }
-  return merged.sort((a, b) => compareRuns(a.run, b.run)).slice(-LIMITS.testHistorySamples);
+  return merged.sort((a, b) => compareRuns(a.run, b.run));
 }
 
 /** Orders runs by time and id. The order is total, so that all processes that merge keep the same samples. */
@@ -120,8 +133,14 @@ function compareRuns(a: HistoryRun, b: HistoryRun): number {
 /** Returns a segment without the oldest quarter of its runs. The result is empty if the segment has only one run. */
 function withoutOldestRuns(segment: HistorySegment): HistorySegment {
   const { runs, series } = segment;
-  const kept = new Set(runs.toSorted(compareRuns).slice(Math.ceil(runs.length / 4)));
-  return buildSegment(series.keys().map((key) => [key, samplesIn(segment, key).filter(({ run }) => kept.has(run))]));
+  const newer = runs.toSorted(compareRuns).slice(Math.ceil(runs.length / 4));
+  const kept = new Set(newer.map(({ id }) => id));
+  const samplesOf = (key: string): readonly RunSample[] =>
+    samplesIn(segment, key).filter(({ run }) => kept.has(run.id));
+  return buildSegment(
+    series.keys().map((key) => [key, samplesOf(key)]),
+    kept,
+  );
 }
 
 /** Encodes and compresses a segment. The oldest runs are left out until it fits into `maxBytes`. */

@@ -53,6 +53,9 @@ const MACHINE_CHECK_MS = 1000;
 /** How long a run waits for machines that may be restarting. */
 const RESTART_MS = 5 * 60_000;
 
+const NOT_REUSED =
+  'this job will not be reused, because --max-skipped compares with the last run; with --no-history, it limits only skipped tests';
+
 /**
  * Runs tests in the jobs of one group. Each worker is a job that holds its resources and its files for many batches.
  */
@@ -78,7 +81,8 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
   const group = await createLeasedGroup(client, request);
   const opened = { begun: 0, attached: 0 };
   const willEnd = (): boolean => opened.attached > 0 && opened.attached === opened.begun && !signal.aborted;
-  if (asksForReuse(request)) cleanup.defer(() => awaitEnd(client, group));
+  if (allowsReuse(request)) cleanup.defer(() => awaitEnd(client, group));
+  else if (request.job?.spec.reuse !== undefined) onEvent({ kind: 'notice', text: NOT_REUSED });
   cleanup.defer(() => endGroup(client, group, willEnd() ? 'leave' : 'cancel'));
   cleanup.use(
     watchWaits(client, awaitedGroup(client, group), { onNotice: (notice) => onEvent({ kind: 'waiting', notice }) }),
@@ -255,7 +259,7 @@ function workersIn(sets: readonly WorkerSet[]): number {
  * Returns the fields that all jobs of the run share.
  * @throws Rejection for an invalid setting
  */
-function templateOf({ project, workers, files, job }: SiteRequest): JobTemplate {
+function templateOf({ project, workers, files, job, dependsOnHistory }: SiteRequest): JobTemplate {
   const { queue, priority, queueTimeout = QUEUE_TIMEOUT, secrets, isolation, constraints, image, cpu } = workers;
   // Short units of size are expanded, because nodes of earlier releases refuse them.
   const memory = workers.memory && expandSizeUnit(workers.memory);
@@ -274,7 +278,7 @@ function templateOf({ project, workers, files, job }: SiteRequest): JobTemplate 
     env: { ...files.env, [INPUT_TIME_VARIABLE]: 'fixed' },
   });
   const container = image === undefined ? {} : { image: { name: image, entrypoint: [] } };
-  const labels = asksForReuse({ job }) && { labels: { [TEST_JOB_LABEL]: 'true' } };
+  const labels = allowsReuse({ job, dependsOnHistory }) && { labels: { [TEST_JOB_LABEL]: 'true' } };
   return {
     ...checked,
     ...inheritedFrom(job, workers),
@@ -285,8 +289,9 @@ function templateOf({ project, workers, files, job }: SiteRequest): JobTemplate 
   };
 }
 
-function asksForReuse({ job }: Pick<SiteRequest, 'job'>): boolean {
-  return job?.spec.reuse !== undefined;
+/** Whether the enclosing job asks for reuse, and may get it after this run. Test jobs without their label prevent that. */
+function allowsReuse({ job, dependsOnHistory }: Pick<SiteRequest, 'job' | 'dependsOnHistory'>): boolean {
+  return job?.spec.reuse !== undefined && !dependsOnHistory;
 }
 
 async function startWorker(

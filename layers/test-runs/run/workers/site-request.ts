@@ -17,6 +17,8 @@ export interface SiteRequest extends ProjectFilesRequest, WorkFolderRequest, Pic
   readonly poolBy: readonly string[];
   /** The job in which the run was started. */
   readonly job: JobView | null;
+  /** Whether earlier runs can decide the verdict. The enclosing job must then not be reused, because no key covers them. */
+  readonly dependsOnHistory: boolean;
   readonly secrets: RunSecrets;
   /** Stops everything that the site has started. */
   readonly cleanup: AsyncDisposableStack;

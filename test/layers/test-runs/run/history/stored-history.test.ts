@@ -49,6 +49,19 @@ describe('StoredHistory', () => {
     expect(files.size).toBe(4);
   });
 
+  it('keeps the baseline of a kind of run, however many runs of another kind follow', async () => {
+    const files: Files = new Map();
+    const append = (at: number, selection: string) => {
+      const run = { id: `${at}`, at, pool: '', selection };
+      return open(files).append(buildSegment([['ca\0one', [{ run, at, ms: 1, passed: true }]]]));
+    };
+    await append(0, 'nightly');
+    for (const at of range(1, 2 * LIMITS.testHistorySamples)) await append(at, 'quick');
+    const history = await open(files).read();
+    expect(history.baselineOf({ selection: 'nightly' })?.cases).toEqual([{ suite: 'a', name: 'one', pool: '' }]);
+    expect(history.samples('ca\0one')).toHaveLength(LIMITS.testHistorySamples);
+  });
+
   it('neither loses nor repeats a run when writers race and crash', async () => {
     const initial = await filled(range(0, 6));
     const lifetimes = fc.array(fc.integer({ min: 1, max: 25 }), { minLength: 2, maxLength: 5 });

@@ -40,6 +40,7 @@ async function projectOf(files: Readonly<Record<string, string>>) {
       project: undefined,
       poolBy: [],
       job: null,
+      dependsOnHistory: false,
       secrets: new RunSecrets({}, null),
       cleanup,
     };
