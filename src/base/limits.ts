@@ -398,7 +398,7 @@ export const LIMITS = {
   testHistoryBytes: 16 * 1024 * 1024,
   /** Results of one test in the history of a branch. */
   testHistorySamples: 50,
-  /** Runs in the history of a branch that are kept beyond that, because each is the latest of its kind and pool. */
+  /** Runs of a branch that `--max-skipped` can still compare with, one for each command, filter, job and pool. */
   testHistoryBaselines: 200,
   /** Branches of one test suite that have a history. */
   testHistoryBranches: 100,

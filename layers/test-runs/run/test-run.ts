@@ -40,6 +40,8 @@ import { openLocalSite } from './workers/local-site.ts';
 import type { SiteRequest } from './workers/site-request.ts';
 import { type Site, StepFailed, WorkerLost } from './workers/workspace.ts';
 
+const OTHER_LIST = "the job's list of inputs has changed or is ignored, so new tests make up for none that are gone";
+
 export interface TestRunDependencies {
   /** The cluster that runs the tests, or null if they run on this machine, which then also stores the history. */
   readonly client: QuorateClient | null;
@@ -352,10 +354,11 @@ function checkLostTests(run: TestRun, results: RunResults, history: SuiteHistory
     ...lost,
     // Tests that only another branch has do not count as gone, because they may be newer than the current branch.
     ...(last.branch === 'other' && { gone: [] }),
-    // A job ignores its list if a listed folder is gone. The tests that it then finds outside of the list replace none.
-    ...(last.hasOtherList && run.job?.spec.inputs?.only === undefined && { added: 0 }),
+    // Tests that seem new may merely have been outside of the earlier list.
+    ...(last.hasOtherList && { added: 0 }),
   };
   const excess = checkSkipLimit(cases, counted, run.settings.maxSkipped ?? Infinity);
+  if (excess !== null && lost.added > counted.added) run.dependencies.onEvent({ kind: 'notice', text: OTHER_LIST });
   if (excess !== null) results.fail({ pool: report.tests[0]?.pool ?? '' }, excess);
   return excess === null;
 }

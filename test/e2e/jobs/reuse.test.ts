@@ -629,12 +629,11 @@ describe('reuse', needs('sandboxes'), () => {
       },
     );
 
-    it('passes if a folder moves together with its entry in the list', async () => {
-      const { git, write, commit, run } = await afterFirstRun('a b');
-      git('mv', 'b', 'd');
-      write({ '.gitlab-ci.yml': configOf('a d') });
-      commit();
-      expect((await run()).ran).toEqual(['tests']);
+    it('fails if a listed folder is deleted, although the new list has other tests', async () => {
+      const { git, write, expectOneGone } = await afterFirstRun('a b');
+      git('rm', '-r', 'b');
+      write({ '.gitlab-ci.yml': configOf('a c') });
+      await expectOneGone();
     });
 
     it('runs on a new branch, so that the next run there has a baseline', async () => {

@@ -20,14 +20,18 @@ export interface HistorySubject {
   readonly suite: string | null;
 }
 
-/** Two runs are compared if they agree in one of these hashes. */
-export type RunKind = Required<Pick<HistoryRun, 'selection'>> & Pick<HistoryRun, 'job'>;
+/** The hashes by which a run finds the earlier one that should have the same tests. */
+export interface RunKind extends Pick<HistoryRun, 'selectionInJob'> {
+  readonly selection: string;
+  /** The `selection` that the run would have without a list of inputs. */
+  readonly selectionOfAll: string;
+}
 
 /** The earlier run with which a run is compared. */
 export interface Baseline {
   /** The cases that it has not skipped. */
   readonly cases: readonly CaseName[];
-  /** Whether it had another list of inputs. */
+  /** Whether its list of inputs differs, which includes that only one of the two runs has a list. */
   readonly hasOtherList: boolean;
 }
 
@@ -79,11 +83,9 @@ export class BranchHistory {
     return whole.length > 0 ? whole : this.#sumOf(suite);
   }
 
-  /** Returns the latest run of this kind, or null if there is none. */
-  baselineOf({ selection, job }: RunKind): Baseline | null {
-    const isComparable = (run: HistoryRun): boolean =>
-      run.selection === selection || (job !== undefined && run.job === job);
-    const runs = latestOf(this.#runs().filter(isComparable));
+  /** Returns the run with which one of this kind is compared, or null if there is none. */
+  baselineOf(kind: RunKind): Baseline | null {
+    const runs = comparedRuns(this.#runs(), kind);
     if (runs.length === 0) return null;
     const cases = runs.flatMap(({ id, pool, outside }): readonly CaseName[] => {
       const keys = new Set(this.#segments.flatMap((segment) => keysOfRun(segment, id)));
@@ -92,7 +94,7 @@ export class BranchHistory {
         .filter(isCaseKey)
         .map((key) => ({ ...caseOf(key), pool, ...(outsideKeys.has(key) && { outside: true }) }));
     });
-    return { cases, hasOtherList: runs.some((run) => run.selection !== selection) };
+    return { cases, hasOtherList: runs.some((run) => run.selection !== kind.selection) };
   }
 
   /**
@@ -118,7 +120,7 @@ export class BranchHistory {
   /** Returns the ids of the latest run of each kind. Runs of other kinds must not push out its samples. */
   #baselineIds(): ReadonlySet<string> {
     const comparable = this.#runs().filter(({ selection }) => selection !== undefined);
-    const kinds = Map.groupBy(comparable, ({ selection, job }) => `${selection} ${job}`);
+    const kinds = Map.groupBy(comparable, (run) => `${run.selection} ${run.selectionInJob}`);
     const latest = [...kinds.values()].flatMap(latestOf).sort((a, b) => b.at - a.at);
     return new Set(latest.slice(0, LIMITS.testHistoryBaselines).map(({ id }) => id));
   }
@@ -135,6 +137,21 @@ export class BranchHistory {
     }
     return mergeSamples(Array.from(sums.values(), (sum) => [sum]));
   }
+}
+
+/** Returns the latest run with the same selection, unless the list of the run's job has changed since its last run. */
+function comparedRuns(
+  runs: readonly HistoryRun[],
+  { selection, selectionInJob, selectionOfAll }: RunKind,
+): readonly HistoryRun[] {
+  const latestWith = (wanted: string): readonly HistoryRun[] =>
+    latestOf(runs.filter((run) => run.selection === wanted));
+  if (selectionInJob === undefined) return latestWith(selection);
+  const ofJob = latestOf(runs.filter((run) => run.selectionInJob === selectionInJob));
+  if (ofJob.some((run) => run.selection !== selection)) return ofJob;
+  const equal = latestWith(selection);
+  // Version 0.5 has stored no job, so such a run may be one of this job from before it had a list.
+  return equal.length > 0 ? equal : latestWith(selectionOfAll).filter((run) => run.selectionInJob === undefined);
 }
 
 /** Returns all runs with the latest time, because each pool is stored as a run of its own with the same time. */

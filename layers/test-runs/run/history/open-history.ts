@@ -102,7 +102,11 @@ function segmentOfReport({ startedAt, cases, tests }: Results, kind: RunKind | u
       const ownCases = cases.filter((one) => one.pool === pool && one.test !== null);
       const outside = ownCases.filter((one) => one.outside).map(caseKey);
       const run = { id: randomUUID(), at: Date.parse(startedAt), pool };
-      const comparison = kind === undefined ? {} : { ...kind, ...(outside.length > 0 && { outside }) };
+      const comparison = kind && {
+        selection: kind.selection,
+        ...(kind.selectionInJob !== undefined && { selectionInJob: kind.selectionInJob }),
+        ...(outside.length > 0 && { outside }),
+      };
       return segmentOfRun({ ...run, ...comparison }, { tests: own, cases: ownCases });
     },
   );

@@ -17,6 +17,10 @@ export function kindOf({ settings, job }: Run): RunKind {
   const chosen = [command, list, patterns, marathonFilters, poolBy, android?.outputs, android?.listingArgs];
   const hashWith = (more: readonly string[]): string => shortHash(JSON.stringify([...chosen, ...more]));
   const name = job?.spec.name;
-  // Without a list, the selection must stay the one that earlier versions have stored in the history.
-  return { selection: hashWith(job?.spec.inputs?.only ?? []), ...(name !== undefined && { job: hashWith([name]) }) };
+  return {
+    selection: hashWith(job?.spec.inputs?.only ?? []),
+    // This must stay the hash that earlier versions have stored in the history.
+    selectionOfAll: hashWith([]),
+    ...(name !== undefined && { selectionInJob: hashWith([name]) }),
+  };
 }

@@ -12,7 +12,7 @@ export interface HistoryRun {
   /** A hash of the run's command, filters and list of inputs. If it is absent, no later run is compared with this one. */
   readonly selection?: string;
   /** A hash of the run's command and filters and of the name of its job, if it has a `selection` and such a job. */
-  readonly job?: string;
+  readonly selectionInJob?: string;
   /** The keys of the run's failures outside of cases, as in a hook. These disappear when they are repaired. */
   readonly outside?: readonly string[];
 }
@@ -51,7 +51,7 @@ const storedSegment = z.object({
       at: z.number().min(-LAST_TIME).max(LAST_TIME),
       pool: z.string(),
       selection: z.string().exactOptional(),
-      job: z.string().exactOptional(),
+      selectionInJob: z.string().exactOptional(),
       outside: z.array(z.string()).exactOptional(),
     }),
   ),

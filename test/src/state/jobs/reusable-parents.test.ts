@@ -1,11 +1,14 @@
 import { expect, it } from 'vitest';
 import { jobPrincipal } from '../../../../src/access/auth.ts';
+import { makeWorkerCredential } from '../../../../src/access/worker-credential.ts';
 import { whyNotReusable } from '../../../../src/jobs/reusable-job.ts';
 import { SYSTEM_LABEL, TEST_JOB_LABEL } from '../../../../src/jobs/reuse.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
+import { LEVEL_LABEL } from '../../../../src/resources/constraint.ts';
 import { secretsVersionOf } from '../../../../src/state/jobs/result-keys.ts';
 import { LATEST_LEVEL } from '../../../../src/state/tables/cluster-level.ts';
 import {
+  amounts,
   assign,
   createGroup,
   ended,
@@ -20,6 +23,7 @@ import {
   submit,
   TestReplica,
 } from '../../builders.ts';
+import { announceEngines, setPool } from '../../machine-builders.ts';
 import { NO_FACTS, resultKey } from '../../reuse-builders.ts';
 import { createTestRun, updateTestRun } from '../../test-run-builders.ts';
 
@@ -71,6 +75,42 @@ it.each([
   ['asks for reuse', 'tainted', {}, { reuse: {} }, {}],
 ])('a job whose child %s is %s', (_, expected, parent, child, labels) => {
   expect(whyNotReusable(family(parent, child, labels).replica.job(1))).toBe(expected);
+});
+
+it.each([
+  ['5', 'tainted'],
+  ['6', null],
+])('a job whose child runs on a worker of level %s is %s', (level, expected) => {
+  const { replica } = family({}, {});
+  const { id, hash } = makeWorkerCredential(new Uint8Array(32));
+  replica.system(announceEngines(R1));
+  replica.local(setPool({ machine: { cpu: 1, memory: '1MiB' } }));
+  replica.system({ kind: 'setPoolManager', pool: 'ci', node: R1 });
+  const manager = replica.state.pools.get('ci')!.manager!;
+  const results = [
+    ...replica.system(
+      {
+        kind: 'changeMachines',
+        pool: 'ci',
+        manager,
+        changes: [{ kind: 'request', name: 'ci-1' }],
+      },
+      { kind: 'admitMachine', machine: 'ci-1', hash, name: 'host' },
+      {
+        kind: 'registerWorker',
+        runner: id,
+        incarnation: I1,
+        total: amounts(),
+        labels: { ...FIRST, [LEVEL_LABEL]: level },
+      },
+    ),
+    ...replica.propose(jobPrincipal({ id: jobId(1), attempt: 1 }), [
+      submit(3, { spec: { parent: jobId(1), ...SMALL, ...TEST_JOB } }),
+    ]),
+    ...replica.system(assign(3, 1, id)),
+  ];
+  expect(results.filter(({ ok }) => !ok)).toEqual([]);
+  expect(whyNotReusable(replica.job(1))).toBe(expected);
 });
 
 it('a child gets the digest that the key of its parent has for a tag', () => {
