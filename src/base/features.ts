@@ -125,6 +125,8 @@ export const FEATURES = {
   declaredSizes: 6,
   /** A copy of a job for debugging has no identity, and can submit no jobs. */
   debugCopies: 6,
+  /** A job can keep its resource group between its attempts. */
+  keptResourceGroups: 6,
   /** A job that requests nothing of a resource still counts towards its limits. */
   roundedUpDemand: 3,
   /** A priority can be confined, so that it does not count against all projects. */

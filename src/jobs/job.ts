@@ -253,6 +253,8 @@ export interface JobBase {
   readonly belowProtectedRef?: true;
   /** The environment of the deployment that the job's parent, its `awaitedBy` or its group's creator is a part of. */
   readonly deploymentAbove?: string;
+  /** Set from level 6 if the job has a resource group and the label of `kept-resource-group.ts`. */
+  readonly keepsResourceGroup?: true;
   /** Set if the job belongs to the pipeline of a connected repository, or descends from a job that does. */
   readonly trust?: RefTrust;
   /** The log index of the entry that last changed it. */

@@ -56,6 +56,7 @@ export interface Submission {
   readonly belowReusableJob?: true;
   readonly belowProtectedRef?: true;
   readonly deploymentAbove?: string;
+  readonly keepsResourceGroup?: true;
   readonly trust?: RefTrust;
   readonly priorityScope?: 'project';
   readonly traceparent?: string;
@@ -434,6 +435,7 @@ function baseOf(job: Job, now: Moment) {
     ...(job.belowReusableJob && { belowReusableJob: job.belowReusableJob }),
     ...(job.belowProtectedRef && { belowProtectedRef: job.belowProtectedRef }),
     ...(job.deploymentAbove !== undefined && { deploymentAbove: job.deploymentAbove }),
+    ...(job.keepsResourceGroup && { keepsResourceGroup: job.keepsResourceGroup }),
     ...(job.trust && { trust: job.trust }),
   };
 }

@@ -2,6 +2,7 @@ import { assert } from '../base/errors.ts';
 import type { GroupId } from '../base/ids.ts';
 import { cancellationFor, countUnfinishedJobs } from '../jobs/group.ts';
 import { claimReviewAt, type Job, type LiveJob, type UnfinishedJob } from '../jobs/job.ts';
+import { hasKeptResourceGroup } from '../jobs/kept-resource-group.ts';
 import { attemptOf } from '../jobs/lifecycle.ts';
 import { NestedJobs } from '../queue/nested-jobs.ts';
 import { fits } from '../resources/resources.ts';
@@ -215,7 +216,7 @@ function semaphoresHeld({ relations }: ClusterState, job: UnfinishedJob): object
   const passages = relations.passagesOf(job.plan);
   const at =
     job.state === 'waiting' && job.why !== 'reuse' ? passages.findIndex(({ why }) => why === job.why) : passages.length;
-  return passages.slice(0, Math.max(at, 0)).map(({ semaphore }) => semaphore);
+  return passages.slice(0, Math.max(at, hasKeptResourceGroup(job) ? 1 : 0)).map(({ semaphore }) => semaphore);
 }
 
 function dueOf(job: UnfinishedJob): number | null {

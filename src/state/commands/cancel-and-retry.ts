@@ -100,6 +100,7 @@ const isFinalJob = shape({
   belowReusableJob: optional(oneOf(true)),
   belowProtectedRef: optional(oneOf(true)),
   deploymentAbove: optional(isString),
+  keepsResourceGroup: optional(oneOf(true)),
   trust: optional(oneOf(...REF_TRUSTS)),
   traceparent: optional(isTraceparent),
   fromOtherProject: optional(oneOf(true)),

@@ -8,6 +8,7 @@ import { isolationOf } from '../../jobs/isolation.ts';
 import { isOfProtectedRef } from '../../jobs/caches.ts';
 import { deploymentAround } from '../../jobs/debug-copy.ts';
 import type { FinalState, Job, Placement } from '../../jobs/job.ts';
+import { KEEPS_RESOURCE_GROUP_LABEL } from '../../jobs/kept-resource-group.ts';
 import { assignJob, meetDependency, type Submission, submitJob } from '../../jobs/lifecycle.ts';
 import { DEFAULT_NAME } from '../../jobs/plan.ts';
 import { hasLocalChanges } from '../../jobs/ref-trust.ts';
@@ -173,9 +174,15 @@ function createJob(
       isTrustedByProtectedRefs(state, { ...command, spec }, by) && { hasProtectedResults: true }),
     ...(by.kind === 'job' && isWithinReusableJob(by.job) && { belowReusableJob: true }),
     ...marksFromAbove(state, plan),
+    ...(keepsResourceGroup(state, spec) && { keepsResourceGroup: true }),
     ...(traceparent !== undefined && { traceparent }),
   };
   return meetDependencies(submitJob(submission, now), related.outcomes, now);
+}
+
+function keepsResourceGroup(state: ClusterState, { resourceGroup, labels }: Job['spec']): boolean {
+  const isAsked = resourceGroup !== undefined && labels?.[KEEPS_RESOURCE_GROUP_LABEL] === 'true';
+  return isAsked && clusterHas(state, 'keptResourceGroups');
 }
 
 function isOfPipeline({ groups }: ClusterState, { keyScope, spec: { group } }: SubmitCommand): boolean {

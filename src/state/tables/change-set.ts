@@ -23,6 +23,7 @@ import {
   type LiveJob,
   type UnmetJob,
 } from '../../jobs/job.ts';
+import { hasKeptResourceGroup } from '../../jobs/kept-resource-group.ts';
 import {
   cancelBeforeQueueing,
   giveUpClaim,
@@ -365,7 +366,7 @@ export class ChangeSet extends TableChanges {
     const cancelled = this.#cancellationFor(job);
     if (cancelled !== null) return cancelBeforeQueueing(job, cancelled.by, this.now);
     const passages = before !== null && waitsForLookUp(before) ? [] : this.state.relations.passagesOf(job.plan);
-    const passed = before?.state === 'waiting' ? passages.findIndex(({ why }) => why === before.why) : -1;
+    const passed = passages.findIndex(({ why }) => before !== null && comesThrough(before, why));
     const closed = passages.slice(passed + 1).find(({ semaphore }) => !semaphore.hasRoom || semaphore.waiting > 0);
     if (closed !== undefined) return waitForTurn(job, closed.why, this.now);
     return needsLookUp(job) ? waitForLookUp(job, this.now) : job;
@@ -422,6 +423,11 @@ export class ChangeSet extends TableChanges {
     this.putFollowUp({ kind: 'members', group: group.id, by, after: 0, at: this.now.at });
     for (const layer of this.#layers) layer.groupCancelled?.(this, group.id);
   }
+}
+
+/** Whether a job that is about to be queued has the permit of this semaphore, and those before it. */
+function comesThrough(job: Job, why: Passage['why']): boolean {
+  return (job.state === 'waiting' && job.why === why) || (why === 'resourceGroup' && hasKeptResourceGroup(job));
 }
 
 /**

@@ -2,6 +2,7 @@ import { assert } from '../../base/errors.ts';
 import type { GroupId, JobId } from '../../base/ids.ts';
 import type { Group } from '../../jobs/group.ts';
 import type { ScheduleOrigin, UnfinishedJob, UnmetJob, WaitingJob } from '../../jobs/job.ts';
+import { hasKeptResourceGroup } from '../../jobs/kept-resource-group.ts';
 import type { JobPlan } from '../../jobs/plan.ts';
 import { scopedNameKey } from '../../projects/project-names.ts';
 import { JobSemaphore } from '../../queue/semaphore.ts';
@@ -187,6 +188,7 @@ function semaphoreKeyOf(job: WaitingJob, keys: readonly SemaphoreKey[]): Semapho
 /** Returns the number of its semaphores that a job has acquired. */
 function passed(job: UnfinishedJob, keys: readonly SemaphoreKey[]): number {
   if (job.state !== 'waiting' || job.why === 'reuse') return keys.length;
+  if (hasKeptResourceGroup(job)) return 1;
   return Math.max(
     0,
     keys.findIndex(({ why }) => why === job.why),

@@ -538,6 +538,14 @@ describe(
       expect(await repo.verdictOf(repo.push('main', { other: '' }))).toBe('failure');
     });
 
+    it('fails only in the job whose image could be that of another project', async () => {
+      const repo = await connectNew(cluster(), gitea, 'foreign', {
+        check: CHECK,
+        other: { ...CHECK, image: 'other/app' },
+      });
+      expect(await repo.verdictOf(repo.push('change', { more: '' }))).toBe('failure');
+    });
+
     it('has the identity of a protected ref only on such a ref', async () => {
       const script = 'echo "$TOKEN" | cut -d . -f 2 | tr _- /+ | base64 -d || true';
       const repo = await connectNew(cluster(), gitea, 'identified', {

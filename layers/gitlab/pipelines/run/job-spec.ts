@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import { PROTECTED_SUFFIX } from '../../../../src/content/content-name.ts';
 import { PROTECTED_LABEL } from '../../../../src/jobs/caches.ts';
+import { KEEPS_RESOURCE_GROUP_LABEL } from '../../../../src/jobs/kept-resource-group.ts';
 import { DECLARED_SIZE_LABEL } from '../../../../src/jobs/more-memory.ts';
 import { REF_NAME_LABEL } from '../../../../src/jobs/listed-checkout.ts';
 import { LOCAL_CHANGES_LABEL } from '../../../../src/jobs/ref-trust.ts';
@@ -287,12 +288,15 @@ function ciJobOf(start: PipelineJobStart<ScriptJob>): CiJob {
  */
 export function triggerSpec(start: PipelineJobStart, child: string): JobSpec {
   const common = { ...commonFields(start), ...waitingFields(start) };
-  const command = holdsResourceGroup(start.job) ? ['sleep', String(LIMITS.pipelineTtlMs / 1000)] : ['true'];
+  const labels = { ...inheritedLabels(start), ...common.labels, [PIPELINE_LABELS.child]: child };
+  const trigger = { ...common, command: ['true'], labels, timeout: PIPELINE_RETENTION };
+  if (!holdsResourceGroup(start.job)) return trigger;
   return {
-    ...common,
-    command,
-    labels: { ...inheritedLabels(start), ...common.labels, [PIPELINE_LABELS.child]: child },
-    timeout: PIPELINE_RETENTION,
+    ...trigger,
+    command: ['sleep', String(LIMITS.pipelineTtlMs / 1000)],
+    labels: { ...labels, [KEEPS_RESOURCE_GROUP_LABEL]: 'true' },
+    // The child goes on if this process is killed or its machine is lost, so the job must not end then.
+    retry: { max: LIMITS.retryMax, on: ['failed'], lostMax: LIMITS.retryMax },
   };
 }
 

@@ -393,6 +393,8 @@ function reasonOf(error: unknown, { secrets, event }: RunRecord): string {
   if (forbids(error, 'secrets')) return error.message;
   // The ref of the pipeline has lost its protection.
   if (forbids(error, 'labels')) return error.message;
+  // The pipeline of a connected repository has the same limits whoever resumes it.
+  if (forbids(error, 'image') && event !== undefined) return error.message;
   if (error instanceof ApiError && [400, 404, 410, 413, 422].includes(error.status)) return error.message;
   throw error;
 }

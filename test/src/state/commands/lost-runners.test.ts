@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Incarnation, NodeId } from '../../../../src/base/ids.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
+import { KEEPS_RESOURCE_GROUP_LABEL } from '../../../../src/jobs/kept-resource-group.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import { LOST_PER_COMMAND, LOST_AT_ONCE, LOST_PER_SECOND } from '../../../../src/state/jobs/lost-attempts.ts';
 import {
@@ -9,6 +10,7 @@ import {
   cancel,
   createGroup,
   ended,
+  FAILED,
   groupId,
   I1,
   I2,
@@ -228,6 +230,34 @@ describe('a job whose member is removed', () => {
     const fork: Command = { kind: 'forkCluster', clusterId: 'new', keep: R2 };
     for (const [first] of [stateAfter(4, lose(R1, I1), forget), stateAfter(4, fork), stateAfter(3, forget)])
       expect(first).toBe('queued');
+  });
+});
+
+describe('a job that keeps its resource group', () => {
+  const WAITER = { resourceGroup: 'db', priority: 100 };
+  const KEEPER = { resourceGroup: 'db', retry: { max: 1 }, labels: { [KEEPS_RESOURCE_GROUP_LABEL]: 'true' } };
+  const ENDS: readonly Command[] = [lose(R1, I1), { kind: 'forgetNode', node: R1 }, ended(1, 1, FAILED)];
+
+  function after(end: Command, level: number): TestReplica {
+    const replica = TestReplica.founded();
+    replica.system({ kind: 'raiseLevel', level }, { ...register(R1, I1), lostAfterMs: 45_000 } as Command);
+    replica.local(submit(1, { spec: KEEPER }), submit(2, { spec: WAITER }));
+    replica.system(assign(1, 1, R1), started(1, 1), end);
+    replica.reload();
+    replica.pass(60_000);
+    return replica;
+  }
+
+  it.each(ENDS)('lets no other job in until it is final: $kind', (end) => {
+    const replica = after(end, 6);
+    expect([replica.job(1).state, replica.job(2).state]).toEqual(['queued', 'waiting']);
+    replica.local(cancel(1));
+    expect(replica.job(2).state).toBe('queued');
+  });
+
+  it.each(ENDS)('returns it below level 6, as the earlier versions do: $kind', (end) => {
+    const replica = after(end, 5);
+    expect([replica.job(1).state, replica.job(2).state]).toEqual(['waiting', 'queued']);
   });
 });
 

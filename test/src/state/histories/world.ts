@@ -1,10 +1,13 @@
 import type { GroupId, Incarnation, NodeId } from '../../../../src/base/ids.ts';
 import { type FinalJob, type Job, type LiveJob } from '../../../../src/jobs/job.ts';
+import { KEEPS_RESOURCE_GROUP_LABEL } from '../../../../src/jobs/kept-resource-group.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
 import type { PurgedJob } from '../../../../src/state/commands/purge.ts';
 import { isLive } from '../../../../src/state/tables/state.ts';
 import { groupId, jobId, submit, TestReplica } from '../../builders.ts';
+
+const KEEPS_RESOURCE_GROUP = { labels: { [KEEPS_RESOURCE_GROUP_LABEL]: 'true' }, retry: { max: 2 } };
 
 /** Numbers that were drawn first and mean something only against the state of the moment. */
 export interface Draw {
@@ -150,7 +153,7 @@ export class World {
       { dependsOn: [{ job: near, on: pick(['succeeded', 'failed', 'finished'] as const, n) ?? 'finished' }] },
       { parent: near, detach: n % 4 === 0, ...(n % 5 === 0 && { awaitedBy: jobId(1 + (n % 3)) }) },
       { group: this.group(n), ...(n % 2 === 0 ? { resourceGroup: 'one' } : {}) },
-      { resourceGroup: 'one', priority: n % 100 },
+      { resourceGroup: 'one', priority: n % 100, ...(n % 3 === 0 && KEEPS_RESOURCE_GROUP) },
       { priority: n % 100 },
     ];
     return { ...pick(SPECS, n), ...pick(ties, n >> 3) };
