@@ -250,14 +250,16 @@ describe('a job that keeps its resource group', () => {
 
   it.each(ENDS)('lets no other job in until it is final: $kind', (end) => {
     const replica = after(end, 6);
-    expect([replica.job(1).state, replica.job(2).state]).toEqual(['queued', 'waiting']);
+    expect(replica.job(1).state).toBe('queued');
+    expect(replica.job(2).state).toBe('waiting');
     replica.local(cancel(1));
     expect(replica.job(2).state).toBe('queued');
   });
 
   it.each(ENDS)('returns it below level 6, as the earlier versions do: $kind', (end) => {
     const replica = after(end, 5);
-    expect([replica.job(1).state, replica.job(2).state]).toEqual(['waiting', 'queued']);
+    expect(replica.job(1).state).toBe('waiting');
+    expect(replica.job(2).state).toBe('queued');
   });
 });
 

@@ -84,7 +84,7 @@ it.each([
   const { replica } = family({}, {});
   const { id, hash } = makeWorkerCredential(new Uint8Array(32));
   replica.system(announceEngines(R1));
-  replica.local(setPool({ machine: { cpu: 1, memory: '1MiB' } }));
+  replica.local(setPool());
   replica.system({ kind: 'setPoolManager', pool: 'ci', node: R1 });
   const manager = replica.state.pools.get('ci')!.manager!;
   const results = [
@@ -101,7 +101,7 @@ it.each([
         runner: id,
         incarnation: I1,
         total: amounts(),
-        labels: { ...FIRST, [LEVEL_LABEL]: level },
+        labels: { ...FIRST, 'isolation.process': 'yes', [LEVEL_LABEL]: level },
       },
     ),
     ...replica.propose(jobPrincipal({ id: jobId(1), attempt: 1 }), [
