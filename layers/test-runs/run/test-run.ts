@@ -29,7 +29,7 @@ import { asNote } from './record/results-builder.ts';
 import { type RunEnd, RunRecorder } from './record/run-recorder.ts';
 import { clearReports, type ReportTargets, writeReports } from './reports/write-reports.ts';
 import { failedAttempts, nameSome, plainAttemptText, skipReason } from './results/describe-case.ts';
-import { checkSkipLimit, describeLostTests, findLostTests } from './results/lost-tests.ts';
+import { compareWithLastRuns } from './results/lost-tests.ts';
 import { shortestPossibleMs, type RunReport, type TestRunListener } from './results/run-report.ts';
 import { runScript, type ScriptOutcome, type ScriptRequest } from './scripts/run-script.ts';
 import { readQuarantine } from './settings/quarantine.ts';
@@ -39,8 +39,6 @@ import type { CopyWorkspace } from './workers/copy-workspace.ts';
 import { openLocalSite } from './workers/local-site.ts';
 import type { SiteRequest } from './workers/site-request.ts';
 import { type Site, StepFailed, WorkerLost } from './workers/workspace.ts';
-
-const OTHER_LIST = "the job's list of inputs has changed or is ignored, so new tests make up for none that are gone";
 
 export interface TestRunDependencies {
   /** The cluster that runs the tests, or null if they run on this machine, which then also stores the history. */
@@ -347,18 +345,9 @@ function checkLostTests(run: TestRun, results: RunResults, history: SuiteHistory
   if (run.framework.script !== undefined && results.conclusion() === 'failed') return false;
   // The history has the names with their secrets masked, so the current names are masked for the comparison.
   const cases = report.cases.map((one) => maskNames(one, run.secrets));
-  const last = history?.lastRun(kindOf(run)) ?? { cases: [], branch: 'own', hasOtherList: false };
-  const lost = findLostTests(last.cases, { ...report, cases });
-  for (const text of describeLostTests(lost, last.branch)) run.dependencies.onEvent({ kind: 'notice', text });
-  const counted = {
-    ...lost,
-    // Tests that only another branch has do not count as gone, because they may be newer than the current branch.
-    ...(last.branch === 'other' && { gone: [] }),
-    // Tests that seem new may merely have been outside of the earlier list.
-    ...(last.hasOtherList && { added: 0 }),
-  };
-  const excess = checkSkipLimit(cases, counted, run.settings.maxSkipped ?? Infinity);
-  if (excess !== null && lost.added > counted.added) run.dependencies.onEvent({ kind: 'notice', text: OTHER_LIST });
+  const limit = run.settings.maxSkipped ?? Infinity;
+  const { notices, excess } = compareWithLastRuns({ ...report, cases }, history?.lastRuns(kindOf(run)) ?? [], limit);
+  for (const text of notices) run.dependencies.onEvent({ kind: 'notice', text });
   if (excess !== null) results.fail({ pool: report.tests[0]?.pool ?? '' }, excess);
   return excess === null;
 }

@@ -1,6 +1,7 @@
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { type CaseResult, qualifiedName, type Test } from '../../../../src/testing/test.ts';
-import type { CaseName } from '../results/lost-tests.ts';
+import type { CaseName, LastRun } from '../results/lost-tests.ts';
+import { comparedRuns, latestOfEachKind, type RunKind } from './run-kind.ts';
 import {
   buildSegment,
   type HistoryRun,
@@ -18,21 +19,6 @@ export interface HistorySubject {
   readonly name: string;
   /** Null for a whole test. */
   readonly suite: string | null;
-}
-
-/** The hashes by which a run finds the earlier one that should have the same tests. */
-export interface RunKind extends Pick<HistoryRun, 'selectionInJob'> {
-  readonly selection: string;
-  /** The `selection` that the run would have without a list of inputs. */
-  readonly selectionOfAll: string;
-}
-
-/** The earlier run with which a run is compared. */
-export interface Baseline {
-  /** The cases that it has not skipped. */
-  readonly cases: readonly CaseName[];
-  /** Whether its list of inputs differs, which includes that only one of the two runs has a list. */
-  readonly hasOtherList: boolean;
 }
 
 const SEPARATOR = '\0';
@@ -83,18 +69,12 @@ export class BranchHistory {
     return whole.length > 0 ? whole : this.#sumOf(suite);
   }
 
-  /** Returns the run with which one of this kind is compared, or null if there is none. */
-  baselineOf(kind: RunKind): Baseline | null {
-    const runs = comparedRuns(this.#runs(), kind);
-    if (runs.length === 0) return null;
-    const cases = runs.flatMap(({ id, pool, outside }): readonly CaseName[] => {
-      const keys = new Set(this.#segments.flatMap((segment) => keysOfRun(segment, id)));
-      const outsideKeys = new Set(outside);
-      return [...keys]
-        .filter(isCaseKey)
-        .map((key) => ({ ...caseOf(key), pool, ...(outsideKeys.has(key) && { outside: true }) }));
-    });
-    return { cases, hasOtherList: runs.some((run) => run.selection !== kind.selection) };
+  /** Returns the runs with which one of this kind is compared. */
+  baselinesOf(kind: RunKind): readonly Omit<LastRun, 'branch'>[] {
+    return comparedRuns(this.#runs(), kind).map((pools) => ({
+      cases: pools.flatMap((run) => this.#casesOf(run)),
+      hasOtherList: pools.some((run) => run.selection !== kind.selection),
+    }));
   }
 
   /**
@@ -105,7 +85,7 @@ export class BranchHistory {
     const since = Math.min(this.#lastRunAt, Date.now()) - LIMITS.testHistoryTtlMs;
     const entries = this.#holders.keys().map((key) => [key, joinSamples(this.#sampleLists(key))] as const);
     const current = entries.filter(([, samples]) => samples.some(({ at }) => at >= since));
-    return buildSegment(current, this.#baselineIds());
+    return buildSegment(current, new Set(latestOfEachKind(this.#runs()).map(({ id }) => id)));
   }
 
   #sampleLists(key: string): readonly (readonly RunSample[])[] {
@@ -117,12 +97,12 @@ export class BranchHistory {
     return [...new Map(this.#segments.flatMap(({ runs }) => runs.map((run) => [run.id, run]))).values()];
   }
 
-  /** Returns the ids of the latest run of each kind. Runs of other kinds must not push out its samples. */
-  #baselineIds(): ReadonlySet<string> {
-    const comparable = this.#runs().filter(({ selection }) => selection !== undefined);
-    const kinds = Map.groupBy(comparable, (run) => `${run.selection} ${run.selectionInJob}`);
-    const latest = [...kinds.values()].flatMap(latestOf).sort((a, b) => b.at - a.at);
-    return new Set(latest.slice(0, LIMITS.testHistoryBaselines).map(({ id }) => id));
+  #casesOf({ id, pool, outside }: HistoryRun): readonly CaseName[] {
+    const keys = new Set(this.#segments.flatMap((segment) => keysOfRun(segment, id)));
+    const outsideKeys = new Set(outside);
+    return [...keys]
+      .filter(isCaseKey)
+      .map((key) => ({ ...caseOf(key), pool, ...(outsideKeys.has(key) && { outside: true }) }));
   }
 
   /** Returns one sample of a suite for each run, summed from the last attempt of each of its cases. */
@@ -137,27 +117,6 @@ export class BranchHistory {
     }
     return mergeSamples(Array.from(sums.values(), (sum) => [sum]));
   }
-}
-
-/** Returns the latest run with the same selection, unless the list of the run's job has changed since its last run. */
-function comparedRuns(
-  runs: readonly HistoryRun[],
-  { selection, selectionInJob, selectionOfAll }: RunKind,
-): readonly HistoryRun[] {
-  const latestWith = (wanted: string): readonly HistoryRun[] =>
-    latestOf(runs.filter((run) => run.selection === wanted));
-  if (selectionInJob === undefined) return latestWith(selection);
-  const ofJob = latestOf(runs.filter((run) => run.selectionInJob === selectionInJob));
-  if (ofJob.some((run) => run.selection !== selection)) return ofJob;
-  const equal = latestWith(selection);
-  // Version 0.5 has stored no job, so such a run may be one of this job from before it had a list.
-  return equal.length > 0 ? equal : latestWith(selectionOfAll).filter((run) => run.selectionInJob === undefined);
-}
-
-/** Returns all runs with the latest time, because each pool is stored as a run of its own with the same time. */
-function latestOf(runs: readonly HistoryRun[]): readonly HistoryRun[] {
-  const latest = runs.reduce((last, { at }) => Math.max(last, at), -Infinity);
-  return runs.filter(({ at }) => at === latest);
 }
 
 function isCaseKey(key: string): boolean {

@@ -1,11 +1,12 @@
-import { randomUUID } from 'node:crypto';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { isClientError } from '../../../../src/client/http/client-error.ts';
 import type { Report } from '../../../../src/testing/report.ts';
 import type { CaseResult, History, Sample } from '../../../../src/testing/test.ts';
+import type { LastRun } from '../results/lost-tests.ts';
 import type { RunReport, TestRunListener } from '../results/run-report.ts';
-import { type Baseline, BranchHistory, caseKey, type RunKind, testKey } from './branch-history.ts';
+import { BranchHistory, caseKey, testKey } from './branch-history.ts';
 import { defaultBranches, type SuiteIdentity } from './identify-suite.ts';
+import { newRunId, type RunKind } from './run-kind.ts';
 import { clusterStore, localStore } from './segment-store.ts';
 import { buildSegment, type HistoryRun, type RunSample, type HistorySegment } from './segment.ts';
 import { StoredHistory } from './stored-history.ts';
@@ -16,17 +17,13 @@ type Results = Pick<RunReport, 'startedAt' | 'cases' | 'tests'>;
 export interface SuiteHistory {
   /** Returns the samples of a test. If this branch has none, they come from the default or the most recent branch. */
   readonly samplesOf: History;
-  /** Returns the last run of this kind, on this branch or else on the fallback branch, or null if there is none. */
-  lastRun(kind: RunKind): LastRun | null;
+  /** Returns the runs with which one of this kind is compared, on this branch or else on the fallback branch. */
+  lastRuns(kind: RunKind): readonly LastRun[];
   /**
    * Adds the results of a run.
    * @param kind absent if later runs must not be compared with this run
    */
   record(report: Results, kind?: RunKind): Promise<void>;
-}
-
-export interface LastRun extends Baseline {
-  readonly branch: 'own' | 'other';
 }
 
 export interface HistoryLocation extends SuiteIdentity {
@@ -61,11 +58,10 @@ export async function openHistory(
       const samples = own?.samplesOf(test) ?? [];
       return samples.length > 0 ? samples : (fallback?.samplesOf(test) ?? []);
     },
-    lastRun(kind) {
-      const ofBranch = own?.baselineOf(kind);
-      if (ofBranch) return { ...ofBranch, branch: 'own' };
-      const ofFallback = fallback?.baselineOf(kind);
-      return ofFallback ? { ...ofFallback, branch: 'other' } : null;
+    lastRuns(kind) {
+      const ofBranch = own?.baselinesOf(kind) ?? [];
+      if (ofBranch.length > 0) return ofBranch.map((run) => ({ ...run, branch: 'own' }));
+      return (fallback?.baselinesOf(kind) ?? []).map((run) => ({ ...run, branch: 'other' }));
     },
     record: (results, kind) =>
       stored.append(segmentOfReport(results, kind)).catch((error: unknown) => report('write', error)),
@@ -101,12 +97,8 @@ function segmentOfReport({ startedAt, cases, tests }: Results, kind: RunKind | u
     ([pool, own]) => {
       const ownCases = cases.filter((one) => one.pool === pool && one.test !== null);
       const outside = ownCases.filter((one) => one.outside).map(caseKey);
-      const run = { id: randomUUID(), at: Date.parse(startedAt), pool };
-      const comparison = kind && {
-        selection: kind.selection,
-        ...(kind.selectionInJob !== undefined && { selectionInJob: kind.selectionInJob }),
-        ...(outside.length > 0 && { outside }),
-      };
+      const run = { id: newRunId(kind), at: Date.parse(startedAt), pool };
+      const comparison = kind && { selection: kind.selection, ...(outside.length > 0 && { outside }) };
       return segmentOfRun({ ...run, ...comparison }, { tests: own, cases: ownCases });
     },
   );

@@ -1,18 +1,33 @@
+import { randomUUID } from 'node:crypto';
 import type { JobView } from '../../../../src/api/views/views.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
 import type { TestRunSettings } from '../settings/settings.ts';
-import type { RunKind } from './branch-history.ts';
 import { shortHash } from './segment-store.ts';
-
-interface Run {
-  readonly settings: TestRunSettings;
-  readonly job: Pick<JobView, 'spec'> | null;
-}
+import type { HistoryRun } from './segment.ts';
 
 /**
- * Returns the hashes by which a run finds the earlier runs that should have the same tests. Those have its command and
- * filters, and either its list of inputs or its job's name, so that a change of the list hides no test that is gone.
+ * The hashes by which a run finds the earlier ones that should have had the same tests. Each covers the command and its
+ * filters.
  */
-export function kindOf({ settings, job }: Run): RunKind {
+export interface RunKind {
+  /** Also covers the list of inputs of the run's job, because another list is meant to have other tests. */
+  readonly selection: string;
+  /** The `selection` that the run would have without a list. */
+  readonly selectionOfAll: string;
+  /** Also covers the name of the run's job, so that a change of its list hides no test that is gone. */
+  readonly selectionInJob: string | undefined;
+}
+
+/** One run of `quorate test`. The history stores each of its pools as a run of its own, with the same time. */
+type Pools = readonly HistoryRun[];
+
+export function kindOf({
+  settings,
+  job,
+}: {
+  readonly settings: TestRunSettings;
+  readonly job: JobView | null;
+}): RunKind {
   const { command, list, patterns, marathonFilters, poolBy, android } = settings;
   const chosen = [command, list, patterns, marathonFilters, poolBy, android?.outputs, android?.listingArgs];
   const hashWith = (more: readonly string[]): string => shortHash(JSON.stringify([...chosen, ...more]));
@@ -21,6 +36,48 @@ export function kindOf({ settings, job }: Run): RunKind {
     selection: hashWith(job?.spec.inputs?.only ?? []),
     // This must stay the hash that earlier versions have stored in the history.
     selectionOfAll: hashWith([]),
-    ...(name !== undefined && { selectionInJob: hashWith([name]) }),
+    selectionInJob: name === undefined ? undefined : hashWith([name]),
   };
+}
+
+/** Returns a new id that includes `selectionInJob`. Version 0.5 would drop another field when it compacts a history. */
+export function newRunId(kind: Pick<RunKind, 'selectionInJob'> | undefined): string {
+  return kind?.selectionInJob === undefined ? randomUUID() : `${randomUUID()} ${kind.selectionInJob}`;
+}
+
+function selectionInJobOf({ id }: HistoryRun): string | undefined {
+  return id.split(' ')[1];
+}
+
+/**
+ * Returns the latest run with the same selection, and the last run of the same job if that had another list. Neither
+ * can replace the other: the first may be that of another job, and the second may have lacked some of the tests.
+ */
+export function comparedRuns(runs: readonly HistoryRun[], kind: RunKind): readonly Pools[] {
+  const latestWith = (wanted: string): Pools => latestOf(runs.filter(({ selection }) => selection === wanted));
+  const equal = latestWith(kind.selection);
+  if (kind.selectionInJob === undefined) return equal.length > 0 ? [equal] : [];
+  const ofJob = latestOf(runs.filter((run) => selectionInJobOf(run) === kind.selectionInJob));
+  // Version 0.5 has stored no job, so such a run may be one of this job from before it had a list.
+  const mayBeOfJob = (run: HistoryRun): boolean => selectionInJobOf(run) === undefined;
+  const last = ofJob.length + equal.length > 0 ? ofJob : latestWith(kind.selectionOfAll).filter(mayBeOfJob);
+  return [equal, last.filter(({ selection }) => selection !== kind.selection)].filter(({ length }) => length > 0);
+}
+
+/** Returns the runs that later ones may be compared with. Runs of other kinds must not push out their samples. */
+export function latestOfEachKind(runs: readonly HistoryRun[]): readonly HistoryRun[] {
+  const comparable = runs.filter(({ selection }) => selection !== undefined);
+  const kinds = Map.groupBy(comparable, (run) => `${run.selection} ${selectionInJobOf(run)}`);
+  const newestFirst = Array.from(kinds.values(), latestOf).sort((a, b) => timeOf(b) - timeOf(a));
+  return newestFirst.slice(0, LIMITS.testHistoryBaselines).flat();
+}
+
+function latestOf(runs: readonly HistoryRun[]): Pools {
+  const latest = timeOf(runs);
+  return runs.filter(({ at }) => at === latest);
+}
+
+/** Returns the time of the latest of these runs. */
+function timeOf(runs: readonly HistoryRun[]): number {
+  return runs.reduce((last, { at }) => Math.max(last, at), -Infinity);
 }

@@ -6,13 +6,12 @@ import type { Sample } from '../../../../src/testing/test.ts';
 
 /** One pool of a run of `quorate test`, or one imported file. */
 export interface HistoryRun {
+  /** A unique text, which for a run in a job includes `RunKind.selectionInJob`. */
   readonly id: string;
   readonly at: number;
   readonly pool: string;
   /** A hash of the run's command, filters and list of inputs. If it is absent, no later run is compared with this one. */
   readonly selection?: string;
-  /** A hash of the run's command and filters and of the name of its job, if it has a `selection` and such a job. */
-  readonly selectionInJob?: string;
   /** The keys of the run's failures outside of cases, as in a hook. These disappear when they are repaired. */
   readonly outside?: readonly string[];
 }
@@ -51,7 +50,6 @@ const storedSegment = z.object({
       at: z.number().min(-LAST_TIME).max(LAST_TIME),
       pool: z.string(),
       selection: z.string().exactOptional(),
-      selectionInJob: z.string().exactOptional(),
       outside: z.array(z.string()).exactOptional(),
     }),
   ),
