@@ -8,7 +8,7 @@ import { SortedRun } from './sorted-run.ts';
  */
 export class JobSemaphore<Job extends Ordered> {
   readonly capacity: number;
-  /** Jobs that hold a permit: they are queued or have a live attempt. */
+  /** Jobs that hold a permit: they are queued, have a live attempt, or keep it between their attempts. */
   readonly holders = new Set<JobId>();
   /** The number of permits held by lost attempts that may still be running. */
   leased = 0;

@@ -188,6 +188,7 @@ function semaphoreKeyOf(job: WaitingJob, keys: readonly SemaphoreKey[]): Semapho
 /** Returns the number of its semaphores that a job has acquired. */
 function passed(job: UnfinishedJob, keys: readonly SemaphoreKey[]): number {
   if (job.state !== 'waiting' || job.why === 'reuse') return keys.length;
+  // The resource group is the first of them.
   if (hasKeptResourceGroup(job)) return 1;
   return Math.max(
     0,

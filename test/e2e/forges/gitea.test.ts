@@ -136,6 +136,40 @@ describe('a repository of Gitea', { ...needs('gitea', 'sandboxes'), timeout: 240
     expect(await repo.verdictOf(newer)).toBe('success');
   });
 
+  it('keeps the resource group of a trigger job that is superseded, and whose process is killed', async () => {
+    const script = 'test ! -e slow || sleep 600';
+    const trigger = { include: 'child.yml', strategy: 'depend' };
+    const repo = await connectNew(cluster(), gitea, 'holds', {
+      workflow: { auto_cancel: { on_new_commit: 'interruptible' } },
+      check: { script, interruptible: true },
+      deploy: { trigger, environment: 'production', resource_group: 'live', interruptible: true },
+    });
+    const jobOf = (commit: string, name: string, state: string, attempts?: number) =>
+      waitUntil(
+        `${name} to be ${state}`,
+        async () => {
+          const [pipeline] = (await repo.client.pipelines.list({ commit })).items;
+          const job = pipeline && (await repo.client.jobs.list({ group: pipeline.id, name })).items[0];
+          return job?.state === state && job.attempts.length === (attempts ?? job.attempts.length) ? job : null;
+        },
+        { timeoutMs: 120_000 },
+      );
+    const older = repo.push('release', { slow: '', 'child.yml': JSON.stringify({ step: { script } }) });
+    const step = await jobOf(older, 'deploy > step', 'running');
+    repo.copy.git('rm', 'slow');
+    const newer = repo.push('release', { quick: '' });
+    await jobOf(older, 'check', 'cancelled');
+    await jobOf(newer, 'deploy', 'waiting');
+    const holder = await jobOf(older, 'deploy', 'running');
+    // The signal must reach only the processes of a sandbox.
+    expect(holder.spec.isolation).toBe('sandbox');
+    await repo.quorate(['exec', holder.id, '--', 'sh', '-c', 'kill -TERM -1']);
+    await jobOf(older, 'deploy', 'running', 2);
+    await jobOf(newer, 'deploy', 'waiting', 0);
+    await repo.client.jobs.cancel(step.id);
+    expect(await repo.verdictOf(newer)).toBe('success');
+  });
+
   it('cancels the delayed deployment of an older commit, which would follow that of a newer one', async () => {
     const rules = [{ exists: ['slow'], when: 'delayed', start_in: '1 hour' }, { when: 'on_success' }];
     const deploy = { script: 'true', environment: 'production', resource_group: 'live', rules };

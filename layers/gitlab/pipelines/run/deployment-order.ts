@@ -7,14 +7,15 @@ import { shorten } from '../../../../src/base/text.ts';
 import { deploymentOf } from '../../../../src/jobs/debug-copy.ts';
 import type { PipelineView } from '../../api/pipeline-view.ts';
 import { ENVIRONMENT_LABELS } from '../../rules/pipelines/deployment.ts';
-import { hashJobPath, hasStarted, type PipelineJobState } from './pipeline-state.ts';
+import { hashJobPath, hasStarted, holdsGroupForChild, type PipelineJobState } from './pipeline-state.ts';
 import { isPlaceholder } from './placeholder.ts';
 import type { StoredRun } from './stored-run.ts';
 
 // The tests of an older commit can take longer than those of a newer one. Its deployment is then refused.
 // So the deployments of one ref of a connected repository are submitted in the order of their commits, and a resource
 // group runs them in that order. Only a job that waits for a time, as after the loss of its machine, can be passed in
-// its group. It is cancelled by whichever of the two pipelines notices the other.
+// its group. It is cancelled by whichever of the two pipelines notices the other. A trigger job whose child has begun keeps
+// its group instead.
 
 /** A job that deploys another commit of the same ref to the same environment. */
 interface OtherDeployment {
@@ -82,9 +83,10 @@ export class DeploymentOrder {
   }
 
   /** Cancels a job unless it has got a machine meanwhile. Half a deployment would be worse than an outdated one. */
-  async #withdraw({ id }: JobView): Promise<void> {
+  async #withdraw(job: JobView): Promise<void> {
+    if (holdsGroupForChild(job)) return;
     await this.#run.client.jobs
-      .cancel(id, { mode: 'queued' })
+      .cancel(job.id, { mode: 'queued' })
       .catch(nullOn('alreadyFinal'))
       .catch(nullOn('wrongState'));
   }

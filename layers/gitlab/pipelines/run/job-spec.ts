@@ -33,6 +33,9 @@ import { PIPELINE_LABELS, PIPELINE_RETENTION, type RunRecord } from './record.ts
 /** GitLab's default job timeout for new projects. */
 const DEFAULT_TIMEOUT_MS = 60 * 60 * 1000;
 
+/** The exit codes of a process that SIGHUP, SIGINT, SIGKILL or SIGTERM has ended. */
+const KILLED = [129, 130, 137, 143];
+
 const NO_LFS = 'files of Git LFS are not fetched; if the job needs only their pointers, set GIT_LFS_SKIP_SMUDGE to 1';
 const NO_REMOTE_SUBMODULES = 'GIT_SUBMODULE_UPDATE_FLAGS has --remote, but only the recorded commits are fetched';
 const NOT_REUSED =
@@ -296,7 +299,7 @@ export function triggerSpec(start: PipelineJobStart, child: string): JobSpec {
     command: ['sleep', String(LIMITS.pipelineTtlMs / 1000)],
     labels: { ...labels, [KEEPS_RESOURCE_GROUP_LABEL]: 'true' },
     // The child goes on if this process is killed or its machine is lost, so the job must not end then.
-    retry: { max: LIMITS.retryMax, on: ['failed'], lostMax: LIMITS.retryMax },
+    retry: { max: LIMITS.retryMax, on: ['failed'], exitCodes: KILLED, lostMax: LIMITS.retryMax },
   };
 }
 

@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import { isFinalView, type JobView } from '../../../../src/api/views/views.ts';
 import { assert } from '../../../../src/base/errors.ts';
+import { KEEPS_RESOURCE_GROUP_LABEL } from '../../../../src/jobs/kept-resource-group.ts';
 import type { CiVariable } from '../../rules/job/variables.ts';
 import { exitCodeOfJob } from '../../../../node/client/job-exit.ts';
 import type { PlannedJob, TriggerJob } from '../plan/plan.ts';
@@ -170,6 +171,14 @@ function statusOf(view: JobView): Status {
 
 export function hasStarted(view: JobView | null): boolean {
   return view !== null && view.attempts.some(({ startedAt }) => startedAt !== null);
+}
+
+/**
+ * Whether a trigger job holds a resource group for a child pipeline that has begun. Cancelling only that job would not
+ * stop the child, but would let another one run beside it.
+ */
+export function holdsGroupForChild(view: JobView): boolean {
+  return view.spec.labels?.[KEEPS_RESOURCE_GROUP_LABEL] === 'true' && hasStarted(view);
 }
 
 /** Returns the key that identifies a job within its group. */

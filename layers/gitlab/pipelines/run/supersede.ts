@@ -4,7 +4,7 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { isClientError } from '../../../../src/client/http/client-error.ts';
 import type { PipelineListener } from './pipeline-event.ts';
-import { allJobs, hasStarted } from './pipeline-state.ts';
+import { allJobs, hasStarted, holdsGroupForChild } from './pipeline-state.ts';
 import { PIPELINE_LABELS } from './record.ts';
 import { stopPipeline } from './stop-pipeline.ts';
 import { StoredRun } from './stored-run.ts';
@@ -88,7 +88,7 @@ export async function interrupt(run: StoredRun): Promise<boolean> {
       return true;
     case 'interruptible': {
       const ids = jobs.flatMap(({ planned, view }) =>
-        planned.interruptible && view && !isFinalView(view) ? [view.id] : [],
+        planned.interruptible && view && !isFinalView(view) && !holdsGroupForChild(view) ? [view.id] : [],
       );
       for (const id of ids) await run.cancelJob(id);
       return ids.length > 0;
