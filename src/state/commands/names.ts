@@ -17,6 +17,7 @@ import { LIMITS } from '../../base/limits.ts';
 import { type Refusal, refuse } from '../../base/refusal.ts';
 import type { ProjectAmount } from '../../base/shares.ts';
 import {
+  type BarredWriter,
   CACHE_SPACE,
   type ContentName,
   IMAGE_SPACE,
@@ -100,9 +101,7 @@ export const changeNames = defineLogCommand({
     const setsMirror = given.some(({ space, name }) => space === CACHE_SPACE && isMirrorCache(name));
     if (setsMirror && caller.kind !== 'system' && clusterHas(state, 'repositories')) return MIRROR_CACHE;
     const barred = classifyWriter(state, caller, [...given, ...deleted]);
-    // An unprotected ref may push the same image as a protected ref. The push succeeds but leaves the existing names
-    // unchanged, because jobs of unprotected refs could otherwise replace or delete them later.
-    const set = barred ? given.filter((name) => !isKnownImage(state, name)) : given;
+    const set = barred ? given.filter((name) => !keepsImage(state, barred, name)) : given;
     const denied = barred && refuseProtectedNames(state, barred, [...set, ...deleted]);
     if (denied !== null) return denied;
     const tooLarge = set.find(({ space, bytes }) => space === CACHE_SPACE && bytes > LIMITS.cacheBytes);
@@ -148,8 +147,13 @@ function trackedImages<Name extends NameReference>(state: ClusterState, names: r
   return clusterHas(state, 'unusedImages') ? names.filter(({ space }) => space === IMAGE_SPACE) : [];
 }
 
-function isKnownImage({ names }: ClusterState, name: NewName): boolean {
-  return name.space === IMAGE_SPACE && names.get(nameKey(name))?.digest === name.digest;
+/**
+ * Whether a push of the image that a name already has leaves that name unchanged. Less trusted writers could otherwise
+ * replace or delete it later. A more trusted writer takes the name over, for the same reason.
+ */
+function keepsImage({ names }: ClusterState, writer: BarredWriter, name: NewName): boolean {
+  const known = name.space === IMAGE_SPACE ? names.get(nameKey(name)) : undefined;
+  return known?.digest === name.digest && !(writer === 'unverified' && known.byUnprotectedJob === true);
 }
 
 /** Refuses a change of names for which the cluster or a project has no room. */

@@ -490,6 +490,9 @@ describe('protected refs', () => {
     expect(replica.propose(submitter, [push('base', NEW), push('own', NEW)])).toEqual([FORBIDDEN, OK]);
     expect(replica.propose(job, [push('own', OLD), untag('own')])).toEqual([FORBIDDEN, FORBIDDEN]);
     expect(replica.propose(submitter, [push('own', OLD)])).toEqual([OK]);
+    expect(replica.propose(job, [push('same', NEW)])).toEqual([OK]);
+    expect(replica.propose(submitter, [push('same', NEW)])).toEqual([OK]);
+    expect(replica.propose(job, [push('same', OLD), untag('same')])).toEqual([FORBIDDEN, FORBIDDEN]);
   });
 
   it('are ordinary ones in the logs of level 3', () => {
