@@ -56,12 +56,15 @@ function selectionInJobOf({ id }: HistoryRun): string | undefined {
 export function comparedRuns(runs: readonly HistoryRun[], kind: RunKind): readonly Pools[] {
   const latestWith = (wanted: string): Pools => latestOf(runs.filter(({ selection }) => selection === wanted));
   const equal = latestWith(kind.selection);
-  if (kind.selectionInJob === undefined) return equal.length > 0 ? [equal] : [];
-  const ofJob = latestOf(runs.filter((run) => selectionInJobOf(run) === kind.selectionInJob));
-  // Version 0.5 has stored no job, so such a run may be one of this job from before it had a list.
-  const mayBeOfJob = (run: HistoryRun): boolean => selectionInJobOf(run) === undefined;
-  const last = ofJob.length + equal.length > 0 ? ofJob : latestWith(kind.selectionOfAll).filter(mayBeOfJob);
-  return [equal, last.filter(({ selection }) => selection !== kind.selection)].filter(({ length }) => length > 0);
+  const isOfJob = (run: HistoryRun): boolean =>
+    kind.selectionInJob !== undefined && selectionInJobOf(run) === kind.selectionInJob;
+  const ofJob = latestOf(runs.filter(isOfJob));
+  const withOtherList = ofJob.filter(({ selection }) => selection !== kind.selection);
+  const found = [equal, withOtherList].filter(({ length }) => length > 0);
+  if (found.length > 0) return found;
+  // Version 0.5 has stored no job, so a run without one may be of this job, from before it had a list.
+  const withoutJob = latestWith(kind.selectionOfAll).filter((run) => selectionInJobOf(run) === undefined);
+  return withoutJob.length > 0 ? [withoutJob] : [];
 }
 
 /** Returns the runs that later ones may be compared with. Runs of other kinds must not push out their samples. */

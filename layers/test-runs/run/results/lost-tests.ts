@@ -28,7 +28,8 @@ interface LostTests {
   readonly added: number;
 }
 
-const OTHER_LIST = 'the job had another list of inputs last time, so new tests make up for none that are gone';
+const OTHER_LIST =
+  'the last run had other files, because of a list of inputs, so new tests make up for none that are gone';
 
 /** Names the tests that ran in earlier runs and not in this one, and applies `--max-skipped` to each comparison. */
 export function compareWithLastRuns(report: Report, lastRuns: readonly LastRun[], limit: number): Comparison {
@@ -39,7 +40,7 @@ export function compareWithLastRuns(report: Report, lastRuns: readonly LastRun[]
     notices.push(...describeLostTests(lost, branch));
     // Tests that only another branch has do not count as gone, because they may be newer than the current branch.
     if (branch === 'other' || lost.gone.length === 0) continue;
-    if (hasOtherList && limit < Infinity) notices.push(OTHER_LIST);
+    if (hasOtherList && lost.gone.length > limit) notices.push(OTHER_LIST);
     // An added case makes up for one that is gone, so that renaming a test fails no run. After a change of the list, it
     // may merely have been outside of the earlier one.
     mostMissing = Math.max(mostMissing, lost.gone.length - (hasOtherList ? 0 : lost.added));

@@ -26,7 +26,7 @@ it.each([
   [['a in one', 'a in renamed'], ['a in one']],
   [['all', 'a in one'], ['all']],
   [['all', 'all in one', 'a in two'], []],
-  [['all', 'a'], []],
+  [['all', 'a'], ['all']],
 ])('the last run of %j is compared with %j', (runs, expected) => {
   expect(comparedAmong(runs)).toEqual(expected);
 });
