@@ -101,6 +101,10 @@ export function refuseProtectedNames(
     .flatMap((name) => names.get(nameKey(name)) ?? [])
     .find((known) => known.space === IMAGE_SPACE && !mayReplaceImage(writer, known));
   if (image === undefined) return null;
+  if (writer === 'unverified') {
+    const what = `${image.project}/${image.name}`;
+    return refuse('forbidden', `only a maintainer or a protected ref can replace or delete ${what}: use another tag`);
+  }
   return refuse(
     'forbidden',
     `a job of an unprotected ref cannot replace or delete ${image.project}/${image.name}, because no such job pushed it: use another tag, or delete it with a token of the project`,

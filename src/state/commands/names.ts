@@ -148,8 +148,8 @@ function trackedImages<Name extends NameReference>(state: ClusterState, names: r
 }
 
 /**
- * Whether a push of the image that a name already has leaves that name unchanged. Less trusted writers could otherwise
- * replace or delete it later. A more trusted writer takes the name over, for the same reason.
+ * Whether a push of the image that a name already has leaves that name unchanged, so that less trusted writers cannot
+ * replace or delete it later. An unverified writer instead takes over a name that an unprotected job has set.
  */
 function keepsImage({ names }: ClusterState, writer: BarredWriter, name: NewName): boolean {
   const known = name.space === IMAGE_SPACE ? names.get(nameKey(name)) : undefined;

@@ -170,6 +170,20 @@ describe('a repository of Gitea', { ...needs('gitea', 'sandboxes'), timeout: 240
     expect(await repo.verdictOf(newer)).toBe('success');
   });
 
+  it('gives an optional manual job of a child the resource group that its trigger job has released', async () => {
+    const trigger = { include: 'child.yml', strategy: 'depend' };
+    const repo = await connectNew(cluster(), gitea, 'released', { deploy: { trigger, resource_group: 'live' } });
+    const child = { plan: { script: 'true' }, apply: { script: 'true', when: 'manual' } };
+    const commit = repo.push('release', { 'child.yml': JSON.stringify(child) });
+    expect(await repo.verdictOf(commit)).toBe('success');
+    const [pipeline] = (await repo.client.pipelines.list({ commit })).items;
+    const jobNamed = async (name: string) => (await repo.client.jobs.list({ group: pipeline!.id, name })).items[0]!;
+    const holder = await repo.client.jobs.wait((await jobNamed('deploy')).id);
+    expect((await repo.quorate(['pipeline', 'play', 'deploy > apply', pipeline!.id])).code).toBe(0);
+    expect((await jobNamed('deploy > plan')).spec.resourceGroup).toBeUndefined();
+    expect((await jobNamed('deploy > apply')).spec.resourceGroup).toBe(holder.spec.resourceGroup);
+  });
+
   it('cancels the delayed deployment of an older commit, which would follow that of a newer one', async () => {
     const rules = [{ exists: ['slow'], when: 'delayed', start_in: '1 hour' }, { when: 'on_success' }];
     const deploy = { script: 'true', environment: 'production', resource_group: 'live', rules };

@@ -84,11 +84,7 @@ export class DeploymentOrder {
 
   /** Cancels a job unless it has got a machine meanwhile. Half a deployment would be worse than an outdated one. */
   async #withdraw(job: JobView): Promise<void> {
-    if (holdsGroupForChild(job)) return;
-    await this.#run.client.jobs
-      .cancel(job.id, { mode: 'queued' })
-      .catch(nullOn('alreadyFinal'))
-      .catch(nullOn('wrongState'));
+    if (!holdsGroupForChild(job)) await this.#run.cancelJob(job.id, 'queued');
   }
 
   /** Returns the last deployment to the environment if it is of a newer commit, and a user has deleted its job. */

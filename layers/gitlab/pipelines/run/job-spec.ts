@@ -63,6 +63,8 @@ export interface PipelineJobStart<Job extends PlannedJob = PlannedJob> {
   readonly usesDeclaredSize?: boolean;
   /** The environment of the trigger job above it, if that has one. */
   readonly environmentAbove?: string | undefined;
+  /** The resource group that a trigger job above it no longer holds for it. The job takes that itself if it has none. */
+  readonly releasedGroup?: string | undefined;
   /** The present name of a connected repository. After a rename, it differs from `CI_PROJECT_PATH`. */
   readonly repository?: string | undefined;
 }
@@ -365,13 +367,14 @@ export function findProblemOfNames({ environment, resourceGroup }: PlannedJob): 
 }
 
 function waitingFields(
-  { job, given, now, repository }: PipelineJobStart,
+  { job, given, now, repository, releasedGroup }: PipelineJobStart,
   earliest = 0,
 ): Pick<JobSpec, 'notBefore' | 'resourceGroup'> {
   const group = `${repository ?? new Variables(given.predefined).expand('$CI_PROJECT_PATH')}/${job.resourceGroup}`;
   const startAt = Math.max(now + job.startInMs, earliest);
   return {
     ...(startAt > now && { notBefore: new Date(startAt).toISOString() }),
+    ...(job.kind === 'script' && releasedGroup !== undefined && { resourceGroup: releasedGroup }),
     ...(job.resourceGroup !== null && { resourceGroup: identifier.safeParse(group).data ?? hash('sha256', group) }),
   };
 }

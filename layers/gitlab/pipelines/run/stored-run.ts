@@ -112,9 +112,11 @@ export class StoredRun {
     return this.#submitted.get(hashJobPath(path))?.view ?? null;
   }
 
-  async cancelJob(id: string): Promise<void> {
-    await this.client.jobs.cancel(id).catch((error: unknown) => {
-      if (!(error instanceof ApiError) || error.code !== 'alreadyFinal') throw error;
+  /** @param mode with `queued`, a job that has got a machine goes on */
+  async cancelJob(id: string, mode: 'any' | 'queued' = 'any'): Promise<void> {
+    const tooLate = mode === 'queued' ? ['alreadyFinal', 'wrongState'] : ['alreadyFinal'];
+    await this.client.jobs.cancel(id, mode === 'queued' ? { mode } : {}).catch((error: unknown) => {
+      if (!(error instanceof ApiError) || !tooLate.includes(error.code)) throw error;
     });
   }
 

@@ -3,8 +3,9 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { isClientError } from '../../../../src/client/http/client-error.ts';
+import { holdsResourceGroup } from './job-spec.ts';
 import type { PipelineListener } from './pipeline-event.ts';
-import { allJobs, hasStarted, holdsGroupForChild } from './pipeline-state.ts';
+import { allJobs, hasStarted } from './pipeline-state.ts';
 import { PIPELINE_LABELS } from './record.ts';
 import { stopPipeline } from './stop-pipeline.ts';
 import { StoredRun } from './stored-run.ts';
@@ -87,11 +88,13 @@ export async function interrupt(run: StoredRun): Promise<boolean> {
       await stopPipeline(run.client, run.group.id);
       return true;
     case 'interruptible': {
-      const ids = jobs.flatMap(({ planned, view }) =>
-        planned.interruptible && view && !isFinalView(view) && !holdsGroupForChild(view) ? [view.id] : [],
+      const open = jobs.flatMap(({ planned, view }) =>
+        planned.interruptible && view && !isFinalView(view) ? { view, holdsGroup: holdsResourceGroup(planned) } : [],
       );
-      for (const id of ids) await run.cancelJob(id);
-      return ids.length > 0;
+      // A trigger job keeps its resource group once its child has begun, because that may have jobs that go on.
+      const cancelled = open.filter(({ view, holdsGroup }) => !(holdsGroup && hasStarted(view)));
+      for (const { view, holdsGroup } of cancelled) await run.cancelJob(view.id, holdsGroup ? 'queued' : 'any');
+      return cancelled.length > 0;
     }
   }
 }
