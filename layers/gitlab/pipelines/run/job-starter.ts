@@ -368,6 +368,12 @@ function forbids(error: unknown, field: keyof JobSpec): error is ApiError {
   return error instanceof ApiError && error.code === 'forbidden' && error.problem.field === field;
 }
 
+function forbidsSecret(error: unknown): error is ApiError {
+  return (
+    error instanceof ApiError && error.code === 'forbidden' && error.problem.field?.startsWith('secrets[') === true
+  );
+}
+
 function refusesPatterns(error: unknown): error is ApiError {
   return error instanceof ApiError && error.code === 'invalidRequest' && error.problem.field === 'inputs.only';
 }
@@ -404,12 +410,12 @@ function reasonOf(error: unknown, { secrets, event }: RunRecord): string {
   if (error instanceof Rejection || error instanceof InvalidConfig) return error.message;
   if (needsUpgrade(error)) return error.message;
   // The field `secrets` means that the job that started the pipeline may not use a stored variable, which is final.
-  // A refusal by a token's limits names `secrets[N]` instead, and is rethrown.
+  // A refusal by a token's limits names `secrets[N]` instead.
   if (forbids(error, 'secrets')) return error.message;
   // The ref of the pipeline has lost its protection.
   if (forbids(error, 'labels')) return error.message;
   // The pipeline of a connected repository has the same limits whoever resumes it.
-  if (forbids(error, 'image') && event !== undefined) return error.message;
+  if (event !== undefined && (forbids(error, 'image') || forbidsSecret(error))) return error.message;
   if (error instanceof ApiError && [400, 404, 410, 413, 422].includes(error.status)) return error.message;
   throw error;
 }
