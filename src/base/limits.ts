@@ -398,7 +398,7 @@ export const LIMITS = {
   testHistoryBytes: 16 * 1024 * 1024,
   /** Results of one test in the history of a branch. */
   testHistorySamples: 50,
-  /** Runs of a branch that `--max-skipped` can still compare with, one for each command, filter, job and list. */
+  /** Runs of a branch that `--max-skipped` can still compare with, one for each command, filter and list. */
   testHistoryBaselines: 200,
   /** Branches of one test suite that have a history. */
   testHistoryBranches: 100,

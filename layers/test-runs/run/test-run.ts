@@ -29,7 +29,7 @@ import { asNote } from './record/results-builder.ts';
 import { type RunEnd, RunRecorder } from './record/run-recorder.ts';
 import { clearReports, type ReportTargets, writeReports } from './reports/write-reports.ts';
 import { failedAttempts, nameSome, plainAttemptText, skipReason } from './results/describe-case.ts';
-import { compareWithLastRuns } from './results/lost-tests.ts';
+import { compareWithBaseline } from './results/lost-tests.ts';
 import { shortestPossibleMs, type RunReport, type TestRunListener } from './results/run-report.ts';
 import { runScript, type ScriptOutcome, type ScriptRequest } from './scripts/run-script.ts';
 import { readQuarantine } from './settings/quarantine.ts';
@@ -346,7 +346,11 @@ function checkLostTests(run: TestRun, results: RunResults, history: SuiteHistory
   // The history has the names with their secrets masked, so the current names are masked for the comparison.
   const cases = report.cases.map((one) => maskNames(one, run.secrets));
   const limit = run.settings.maxSkipped ?? Infinity;
-  const { notices, excess } = compareWithLastRuns({ ...report, cases }, history?.lastRuns(kindOf(run)) ?? [], limit);
+  const { notices, excess } = compareWithBaseline(
+    { ...report, cases },
+    history?.baselineOf(kindOf(run)) ?? null,
+    limit,
+  );
   for (const text of notices) run.dependencies.onEvent({ kind: 'notice', text });
   if (excess !== null) results.fail({ pool: report.tests[0]?.pool ?? '' }, excess);
   return excess === null;

@@ -578,12 +578,12 @@ describe('reuse', needs('sandboxes'), () => {
     await pipeline(path);
   });
 
-  it('compares a test run only with those of the same list of inputs', async () => {
+  it('lets a test run with a list of inputs have fewer tests than another in a suite of its own', async () => {
     const { pipeline } = await team();
     const script = "quorate test --max-skipped 0 --list 'ls */*.sh' -- sh {test}";
     const config = JSON.stringify({
       whole: { stage: 'build', script },
-      part: { variables: { QUORATE_INPUTS: 'a' }, script },
+      part: { variables: { QUORATE_INPUTS: 'a' }, script: script.replace('--list', '--suite part --list') },
     });
     const { path, commit } = await projectFolder({ '.gitlab-ci.yml': config, 'a/one.sh': '', 'b/two.sh': '' });
     commit();
@@ -633,6 +633,16 @@ describe('reuse', needs('sandboxes'), () => {
       const { git, write, expectOneGone } = await afterFirstRun('a b');
       git('rm', '-r', 'b');
       write({ '.gitlab-ci.yml': configOf('a c') });
+      await expectOneGone();
+    });
+
+    it('fails after a run with a shorter list and no limit', async () => {
+      const { git, write, commit, run, expectOneGone } = await afterFirstRun('a b');
+      write({ '.gitlab-ci.yml': configOf('a').replace('--max-skipped 0', '') });
+      commit();
+      await run();
+      git('rm', '-r', 'b');
+      write({ '.gitlab-ci.yml': configOf('a b') });
       await expectOneGone();
     });
 

@@ -1,6 +1,6 @@
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { type CaseResult, qualifiedName, type Test } from '../../../../src/testing/test.ts';
-import type { CaseName, LastRun } from '../results/lost-tests.ts';
+import type { Baseline, CaseName } from '../results/lost-tests.ts';
 import { comparedRuns, latestOfEachKind, type RunKind } from './run-kind.ts';
 import {
   buildSegment,
@@ -69,12 +69,16 @@ export class BranchHistory {
     return whole.length > 0 ? whole : this.#sumOf(suite);
   }
 
-  /** Returns the runs with which one of this kind is compared. */
-  baselinesOf(kind: RunKind): readonly Omit<LastRun, 'branch'>[] {
-    return comparedRuns(this.#runs(), kind).map((pools) => ({
-      cases: pools.flatMap((run) => this.#casesOf(run)),
-      hasOtherList: pools.some((run) => run.selection !== kind.selection),
-    }));
+  /** Returns the cases with which a run of this kind is compared, or null if there is no earlier run for that. */
+  baselineOf(kind: RunKind): Omit<Baseline, 'branch'> | null {
+    const runs = comparedRuns(this.#runs(), kind);
+    if (runs.length === 0) return null;
+    const casesOf = (some: readonly HistoryRun[]): readonly CaseName[] => some.flatMap((run) => this.#casesOf(run));
+    const equal = runs.filter(({ selection }) => selection === kind.selection);
+    return {
+      ofSameList: equal.length === 0 ? null : casesOf(equal),
+      ofOtherLists: casesOf(runs.filter((run) => !equal.includes(run))),
+    };
   }
 
   /**

@@ -2,7 +2,7 @@ import type { QuorateClient } from '../../../../src/client/client.ts';
 import { isClientError } from '../../../../src/client/http/client-error.ts';
 import type { Report } from '../../../../src/testing/report.ts';
 import type { CaseResult, History, Sample } from '../../../../src/testing/test.ts';
-import type { LastRun } from '../results/lost-tests.ts';
+import type { Baseline } from '../results/lost-tests.ts';
 import type { RunReport, TestRunListener } from '../results/run-report.ts';
 import { BranchHistory, caseKey, testKey } from './branch-history.ts';
 import { defaultBranches, type SuiteIdentity } from './identify-suite.ts';
@@ -17,8 +17,8 @@ type Results = Pick<RunReport, 'startedAt' | 'cases' | 'tests'>;
 export interface SuiteHistory {
   /** Returns the samples of a test. If this branch has none, they come from the default or the most recent branch. */
   readonly samplesOf: History;
-  /** Returns the runs with which one of this kind is compared, on this branch or else on the fallback branch. */
-  lastRuns(kind: RunKind): readonly LastRun[];
+  /** Returns what a run of this kind is compared with, on this branch or else on the fallback branch. */
+  baselineOf(kind: RunKind): Baseline | null;
   /**
    * Adds the results of a run.
    * @param kind absent if later runs must not be compared with this run
@@ -58,10 +58,11 @@ export async function openHistory(
       const samples = own?.samplesOf(test) ?? [];
       return samples.length > 0 ? samples : (fallback?.samplesOf(test) ?? []);
     },
-    lastRuns(kind) {
-      const ofBranch = own?.baselinesOf(kind) ?? [];
-      if (ofBranch.length > 0) return ofBranch.map((run) => ({ ...run, branch: 'own' }));
-      return (fallback?.baselinesOf(kind) ?? []).map((run) => ({ ...run, branch: 'other' }));
+    baselineOf(kind) {
+      const ofBranch = own?.baselineOf(kind);
+      if (ofBranch) return { ...ofBranch, branch: 'own' };
+      const ofFallback = fallback?.baselineOf(kind);
+      return ofFallback ? { ...ofFallback, branch: 'other' } : null;
     },
     record: (results, kind) =>
       stored.append(segmentOfReport(results, kind)).catch((error: unknown) => report('write', error)),

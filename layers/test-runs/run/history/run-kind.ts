@@ -5,21 +5,26 @@ import type { TestRunSettings } from '../settings/settings.ts';
 import { shortHash } from './segment-store.ts';
 import type { HistoryRun } from './segment.ts';
 
-/**
- * The hashes by which a run finds the earlier ones that should have had the same tests. Each covers the command and its
- * filters.
- */
+// A run is compared with earlier runs of its command and filters, to find tests that are gone. Without lists of inputs,
+// the latest run is enough, because it has either shown or accepted each loss before it. A run in a job with a list may
+// see only some of the tests, so it accepts nothing about other lists, unless it has passed a `--max-skipped` itself.
+// A run with such a limit therefore looks back to the last run that had a limit or no list, and must have the tests of
+// the latest run of each list since then. Jobs that are meant to have different tests need different suites.
+
+/** What decides with which earlier runs a run is compared. */
 export interface RunKind {
-  /** Also covers the list of inputs of the run's job, because another list is meant to have other tests. */
+  /** A hash of the command, its filters and the list of inputs of the run's job. */
   readonly selection: string;
   /** The `selection` that the run would have without a list. */
   readonly selectionOfAll: string;
-  /** Also covers the name of the run's job, so that a change of its list hides no test that is gone. */
-  readonly selectionInJob: string | undefined;
+  /** Whether the run has `--max-skipped`. */
+  readonly hasLimit: boolean;
 }
 
 /** One run of `quorate test`. The history stores each of its pools as a run of its own, with the same time. */
 type Pools = readonly HistoryRun[];
+
+const WITH_LIMIT = 'limit';
 
 export function kindOf({
   settings,
@@ -30,47 +35,48 @@ export function kindOf({
 }): RunKind {
   const { command, list, patterns, marathonFilters, poolBy, android } = settings;
   const chosen = [command, list, patterns, marathonFilters, poolBy, android?.outputs, android?.listingArgs];
-  const hashWith = (more: readonly string[]): string => shortHash(JSON.stringify([...chosen, ...more]));
-  const name = job?.spec.name;
   return {
-    selection: hashWith(job?.spec.inputs?.only ?? []),
+    selection: shortHash(JSON.stringify([...chosen, ...(job?.spec.inputs?.only ?? [])])),
     // This must stay the hash that earlier versions have stored in the history.
-    selectionOfAll: hashWith([]),
-    selectionInJob: name === undefined ? undefined : hashWith([name]),
+    selectionOfAll: shortHash(JSON.stringify(chosen)),
+    hasLimit: settings.maxSkipped !== undefined,
   };
 }
 
-/** Returns a new id that includes `selectionInJob`. Version 0.5 would drop another field when it compacts a history. */
-export function newRunId(kind: Pick<RunKind, 'selectionInJob'> | undefined): string {
-  return kind?.selectionInJob === undefined ? randomUUID() : `${randomUUID()} ${kind.selectionInJob}`;
-}
-
-function selectionInJobOf({ id }: HistoryRun): string | undefined {
-  return id.split(' ')[1];
-}
-
 /**
- * Returns the latest run with the same selection, and the last run of the same job if that had another list. Neither
- * can replace the other: the first may be that of another job, and the second may have lacked some of the tests.
+ * Returns a new id, which for a run with a list also has the rest of its kind. Version 0.5 would drop further fields when
+ * it compacts a history.
  */
-export function comparedRuns(runs: readonly HistoryRun[], kind: RunKind): readonly Pools[] {
-  const latestWith = (wanted: string): Pools => latestOf(runs.filter(({ selection }) => selection === wanted));
-  const equal = latestWith(kind.selection);
-  const isOfJob = (run: HistoryRun): boolean =>
-    kind.selectionInJob !== undefined && selectionInJobOf(run) === kind.selectionInJob;
-  const ofJob = latestOf(runs.filter(isOfJob));
-  const withOtherList = ofJob.filter(({ selection }) => selection !== kind.selection);
-  const found = [equal, withOtherList].filter(({ length }) => length > 0);
-  if (found.length > 0) return found;
-  // Version 0.5 has stored no job, so a run without one may be of this job, from before it had a list.
-  const withoutJob = latestWith(kind.selectionOfAll).filter((run) => selectionInJobOf(run) === undefined);
-  return withoutJob.length > 0 ? [withoutJob] : [];
+export function newRunId(kind: RunKind | undefined): string {
+  if (kind === undefined || kind.selection === kind.selectionOfAll) return randomUUID();
+  return [randomUUID(), kind.selectionOfAll, ...(kind.hasLimit ? [WITH_LIMIT] : [])].join(' ');
+}
+
+function selectionOfAll({ id, selection }: HistoryRun): string | undefined {
+  return id.split(' ')[1] ?? selection;
+}
+
+/** Whether a run has shown or accepted every loss of a test before it, in all lists. */
+function coversAllLists(run: HistoryRun): boolean {
+  return run.selection === selectionOfAll(run) || run.id.endsWith(` ${WITH_LIMIT}`);
+}
+
+/** Returns the runs with which one of this kind is compared. */
+export function comparedRuns(runs: readonly HistoryRun[], kind: RunKind): readonly HistoryRun[] {
+  if (!kind.hasLimit) return latestOf(runs.filter(({ selection }) => selection === kind.selection));
+  const ofCommand = runs.filter((run) => selectionOfAll(run) === kind.selectionOfAll);
+  const since = timeOf(ofCommand.filter(coversAllLists));
+  const byList = Map.groupBy(
+    ofCommand.filter(({ at }) => at >= since),
+    ({ selection }) => selection,
+  );
+  return [...byList.values()].flatMap(latestOf);
 }
 
 /** Returns the runs that later ones may be compared with. Runs of other kinds must not push out their samples. */
 export function latestOfEachKind(runs: readonly HistoryRun[]): readonly HistoryRun[] {
   const comparable = runs.filter(({ selection }) => selection !== undefined);
-  const kinds = Map.groupBy(comparable, (run) => `${run.selection} ${selectionInJobOf(run)}`);
+  const kinds = Map.groupBy(comparable, (run) => `${run.selection} ${coversAllLists(run)}`);
   const newestFirst = Array.from(kinds.values(), latestOf).sort((a, b) => timeOf(b) - timeOf(a));
   return newestFirst.slice(0, LIMITS.testHistoryBaselines).flat();
 }

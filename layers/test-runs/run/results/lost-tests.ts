@@ -5,12 +5,11 @@ import { caseTitle, nameSome } from './describe-case.ts';
 /** Identifies a case across runs. */
 export type CaseName = Pick<CaseReport, 'suite' | 'name' | 'pool' | 'outside'>;
 
-/** An earlier run with which a run is compared. */
-export interface LastRun {
-  /** The cases that it has not skipped. */
-  readonly cases: readonly CaseName[];
-  /** Whether its list of inputs differs, which includes that only one of the two runs has a list. */
-  readonly hasOtherList: boolean;
+/** The cases that the runs with which a run is compared have not skipped. */
+export interface Baseline {
+  /** Those of the run with the same list of inputs, or with none like the present run. Null if there is no such run. */
+  readonly ofSameList: readonly CaseName[] | null;
+  readonly ofOtherLists: readonly CaseName[];
   readonly branch: 'own' | 'other';
 }
 
@@ -24,33 +23,40 @@ interface Comparison {
 interface LostTests {
   readonly skipped: readonly string[];
   readonly gone: readonly string[];
-  /** The number of cases that ran now, and did not last time. */
-  readonly added: number;
 }
 
 const OTHER_LIST =
-  'the last run had other files, because of a list of inputs, so new tests make up for none that are gone';
+  'an earlier run had other files, because of a list of inputs; if jobs are meant to have other tests, give each its own --suite';
 
-/** Names the tests that ran in earlier runs and not in this one, and applies `--max-skipped` to each comparison. */
-export function compareWithLastRuns(report: Report, lastRuns: readonly LastRun[], limit: number): Comparison {
-  const notices: string[] = [];
-  let mostMissing = 0;
-  for (const { cases, hasOtherList, branch } of lastRuns) {
-    const lost = findLostTests(cases, report);
-    notices.push(...describeLostTests(lost, branch));
-    // Tests that only another branch has do not count as gone, because they may be newer than the current branch.
-    if (branch === 'other' || lost.gone.length === 0) continue;
-    if (hasOtherList && lost.gone.length > limit) notices.push(OTHER_LIST);
-    // An added case makes up for one that is gone, so that renaming a test fails no run. After a change of the list, it
-    // may merely have been outside of the earlier one.
-    mostMissing = Math.max(mostMissing, lost.gone.length - (hasOtherList ? 0 : lost.added));
-  }
-  return { notices, excess: checkSkipLimit(report.cases, mostMissing, limit) };
+/** Names the tests that ran in earlier runs and not in this one, and applies `--max-skipped`. */
+export function compareWithBaseline(report: Report, baseline: Baseline | null, limit: number): Comparison {
+  if (baseline === null) return { notices: [], excess: checkSkipLimit(report.cases, 0, limit) };
+  const { ofSameList, ofOtherLists, branch } = baseline;
+  const own = ofSameList ?? [];
+  const further = new Map(ofOtherLists.map((one) => [caseTitle(one), one]));
+  for (const one of own) further.delete(caseTitle(one));
+  const lost = findLostTests([...own, ...further.values()], report);
+  // An added case makes up for one that is gone, so that renaming a test fails no run. Only a run with the same list
+  // shows that a case is new, and was not merely outside of a list.
+  const added = ofSameList === null ? 0 : countAdded(ofSameList, report);
+  // Tests that only another branch has do not count as gone, because they may be newer than the current branch.
+  const fewer = branch === 'other' ? 0 : Math.max(lost.gone.length - added, 0);
+  const excess = checkSkipLimit(report.cases, fewer, limit);
+  const mayBeIntended = excess !== null && fewer > 0 && ofOtherLists.length > 0;
+  return { notices: [...describeLostTests(lost, branch), ...(mayBeIntended ? [OTHER_LIST] : [])], excess };
+}
+
+/** Returns the number of cases that have run now, and are not among the earlier ones. */
+function countAdded(ranBefore: readonly CaseName[], { cases }: Report): number {
+  const known = new Set(ranBefore.map(caseTitle));
+  const hasRun = ({ test, verdict, outside }: CaseReport): boolean =>
+    test !== null && verdict !== 'skipped' && !outside;
+  return cases.filter((one) => hasRun(one) && !known.has(caseTitle(one))).length;
 }
 
 /**
- * Compares a run with the previous one.
- * @param ranBefore the cases that the previous run has not skipped
+ * Compares a run with earlier ones.
+ * @param ranBefore the cases that those have not skipped
  */
 function findLostTests(ranBefore: readonly CaseName[], { cases, tests }: Report): LostTests {
   // A failed import or hook is reported as a case, which disappears when it is repaired. So such a case does not
@@ -64,16 +70,14 @@ function findLostTests(ranBefore: readonly CaseName[], { cases, tests }: Report)
   const ofTests = cases.filter(({ test }) => test !== null);
   const verdicts = new Map(ofTests.map((one) => [caseTitle(one), one.verdict]));
   const known = new Set(ranBefore.map(caseTitle));
-  const isNew = (one: CaseReport): boolean => one.verdict !== 'skipped' && !one.outside && !known.has(caseTitle(one));
   return {
     skipped: [...known].filter((title) => verdicts.get(title) === 'skipped'),
     gone: ranBefore.filter((one) => !verdicts.has(caseTitle(one)) && !isRepaired(one)).map(caseTitle),
-    added: ofTests.filter(isNew).length,
   };
 }
 
 /** Returns one notice for the tests that are now skipped and one for those that are gone, if there are any. */
-function describeLostTests({ skipped, gone }: LostTests, lastBranch: LastRun['branch']): readonly string[] {
+function describeLostTests({ skipped, gone }: LostTests, lastBranch: Baseline['branch']): readonly string[] {
   const when = lastBranch === 'own' ? 'last time' : 'on another branch';
   const describe = (titles: readonly string[], state: string): readonly string[] => {
     if (titles.length === 0) return [];

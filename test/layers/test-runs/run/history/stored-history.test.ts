@@ -58,9 +58,9 @@ describe('StoredHistory', () => {
     await append(0, 'nightly');
     for (const at of range(1, 2 * LIMITS.testHistorySamples)) await append(at, 'quick');
     const history = await open(files).read();
-    expect(
-      history.baselinesOf({ selection: 'nightly', selectionOfAll: 'nightly', selectionInJob: undefined })[0]?.cases,
-    ).toEqual([{ suite: 'a', name: 'one', pool: '' }]);
+    expect(history.baselineOf({ selection: 'nightly', selectionOfAll: 'nightly', hasLimit: true })?.ofSameList).toEqual(
+      [{ suite: 'a', name: 'one', pool: '' }],
+    );
     expect(history.samples('ca\0one')).toHaveLength(LIMITS.testHistorySamples);
   });
 
