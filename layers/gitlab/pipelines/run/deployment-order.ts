@@ -7,7 +7,7 @@ import { shorten } from '../../../../src/base/text.ts';
 import { deploymentOf } from '../../../../src/jobs/debug-copy.ts';
 import type { PipelineView } from '../../api/pipeline-view.ts';
 import { ENVIRONMENT_LABELS } from '../../rules/pipelines/deployment.ts';
-import { hashJobPath, hasStarted, holdsGroupForChild, type PipelineJobState } from './pipeline-state.ts';
+import { hashJobPath, hasStarted, hasTakenGroupForChild, type PipelineJobState } from './pipeline-state.ts';
 import { isPlaceholder } from './placeholder.ts';
 import type { StoredRun } from './stored-run.ts';
 
@@ -54,7 +54,9 @@ export class DeploymentOrder {
     // The name of a trigger job stands for the jobs of its child too, until one of these is retried again.
     const plays = ancestry.map((named) => run.decisions.played[hashJobPath(named)]);
     const requestedAt = Math.max(...plays.map((play) => (play?.generation === generation ? (play.byNameAt ?? 0) : 0)));
-    const isInherited = trigger !== undefined && deploymentOf(trigger.spec) === shorten(environment);
+    const isStep = trigger !== undefined && deploymentOf(trigger.spec) === shorten(environment);
+    // A step that waits for the resource group by itself could run after the whole deployment of a newer commit.
+    const isInherited = isStep && releasedGroupAbove(run, path) === undefined;
     return new DeploymentOrder(run, { environment, isInherited, requestedAt });
   }
 
@@ -84,7 +86,7 @@ export class DeploymentOrder {
 
   /** Cancels a job unless it has got a machine meanwhile. Half a deployment would be worse than an outdated one. */
   async #withdraw(job: JobView): Promise<void> {
-    if (!holdsGroupForChild(job)) await this.#run.cancelJob(job.id, 'queued');
+    if (!hasTakenGroupForChild(job)) await this.#run.cancelJob(job.id, 'queued');
   }
 
   /** Returns the last deployment to the environment if it is of a newer commit, and a user has deleted its job. */
@@ -127,6 +129,17 @@ export class DeploymentOrder {
       cursor = page.nextCursor;
     }
   }
+}
+
+/**
+ * Returns the resource group of the nearest trigger job above a job that has taken one, if that job has ended. Only
+ * connected repositories get it, because the pipelines of earlier versions may rely on jobs that run side by side.
+ */
+export function releasedGroupAbove(run: StoredRun, path: readonly string[]): string | undefined {
+  if (run.record.event === undefined) return undefined;
+  const triggers = path.slice(1).flatMap((_, at) => run.submittedJob(path.slice(0, at + 1)) ?? []);
+  const holder = triggers.findLast(hasTakenGroupForChild);
+  return holder !== undefined && isFinalView(holder) ? holder.spec.resourceGroup : undefined;
 }
 
 /**

@@ -19,7 +19,7 @@ import { withRegistry } from '../variables/registry-variables.ts';
 import { type ArtifactProducer, depthsOf } from './artifact-times.ts';
 import { describesEvent } from '../project/event-variables.ts';
 import { generatorsOf, planChild } from './child-pipeline.ts';
-import { DeploymentOrder } from './deployment-order.ts';
+import { DeploymentOrder, releasedGroupAbove } from './deployment-order.ts';
 import { throwIfArtifactsGone, throwIfSourcesGone } from './gone-content.ts';
 import { readDotenv, readGeneratedConfig } from './job-outputs.ts';
 import {
@@ -31,14 +31,7 @@ import {
   type PipelineJobStart,
   triggerSpec,
 } from './job-spec.ts';
-import {
-  allJobs,
-  allPipelines,
-  fullName,
-  holdsGroupForChild,
-  type PipelineJobState,
-  type PipelineState,
-} from './pipeline-state.ts';
+import { allJobs, allPipelines, fullName, type PipelineJobState, type PipelineState } from './pipeline-state.ts';
 import { type RunRecord, storeRecord } from './record.ts';
 import { type LocalSources, NotRecorded } from './recorded-sources.ts';
 import type { StoredRun } from './stored-run.ts';
@@ -102,7 +95,7 @@ export class JobStarter {
     const pipelineUrl = record.clusterUrl && `${record.clusterUrl}/ui/pipelines/${group.id}`;
     const trigger = path.length > 1 ? this.#run.submittedJob(path.slice(0, -1)) : null;
     const environmentAbove = trigger === null ? undefined : deploymentOf(trigger.spec);
-    const releasedGroup = record.event === undefined ? undefined : this.#releasedGroupAbove(path);
+    const releasedGroup = releasedGroupAbove(this.#run, path);
     const common = { run: record, job, path, generation, given, pipelineUrl, environmentAbove, releasedGroup };
     try {
       // Nobody reads the warnings of a connected repository.
@@ -234,13 +227,6 @@ export class JobStarter {
       if (error instanceof ApiError) return false;
       throw error;
     }
-  }
-
-  /** Returns the resource group of the nearest trigger job above a job that has held one, if it no longer does. */
-  #releasedGroupAbove(path: readonly string[]): string | undefined {
-    const triggers = path.slice(1).flatMap((_, at) => this.#run.submittedJob(path.slice(0, at + 1)) ?? []);
-    const holder = triggers.findLast(holdsGroupForChild);
-    return holder !== undefined && isFinalView(holder) ? holder.spec.resourceGroup : undefined;
   }
 
   async #startChild(start: Due<TriggerJob>, jobs: ReadonlyMap<string, PipelineJobState>): Promise<void> {

@@ -177,7 +177,7 @@ export function hasStarted(view: JobView | null): boolean {
  * Whether a trigger job has taken a resource group for a child pipeline that has begun. Cancelling only that job would not
  * stop the child, but would let another one run beside it.
  */
-export function holdsGroupForChild(view: JobView): boolean {
+export function hasTakenGroupForChild(view: JobView): boolean {
   return view.spec.labels?.[KEEPS_RESOURCE_GROUP_LABEL] === 'true' && hasStarted(view);
 }
 

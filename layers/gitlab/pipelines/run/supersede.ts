@@ -88,12 +88,13 @@ export async function interrupt(run: StoredRun): Promise<boolean> {
       await stopPipeline(run.client, run.group.id);
       return true;
     case 'interruptible': {
-      const open = jobs.flatMap(({ planned, view }) =>
-        planned.interruptible && view && !isFinalView(view) ? { view, holdsGroup: holdsResourceGroup(planned) } : [],
-      );
-      // A trigger job keeps its resource group once its child has begun, because that may have jobs that go on.
-      const cancelled = open.filter(({ view, holdsGroup }) => !(holdsGroup && hasStarted(view)));
-      for (const { view, holdsGroup } of cancelled) await run.cancelJob(view.id, holdsGroup ? 'queued' : 'any');
+      // A trigger job keeps its resource group while its child runs, because that may have jobs that go on.
+      const cancelled = jobs.flatMap(({ planned, view, child }) => {
+        const isNeeded = holdsResourceGroup(planned) && child?.status === 'running';
+        if (!planned.interruptible || view === null || isFinalView(view) || isNeeded) return [];
+        return { id: view.id, mode: holdsResourceGroup(planned) && child === null ? 'queued' : 'any' } as const;
+      });
+      for (const { id, mode } of cancelled) await run.cancelJob(id, mode);
       return cancelled.length > 0;
     }
   }
