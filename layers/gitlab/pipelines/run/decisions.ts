@@ -11,6 +11,7 @@ import {
   isPlayable,
   type PipelineJobState,
   hashJobPath,
+  hasRunningChild,
   type PipelineState,
 } from './pipeline-state.ts';
 import { hasEnded } from './status.ts';
@@ -193,13 +194,9 @@ function retryableJobs(state: PipelineState, name: string): readonly PipelineJob
   throw new Rejection('wrongState', `${fullName(holder)} has released its resource group: retry that job instead`);
 }
 
-function hasRunningChild({ child }: PipelineJobState): boolean {
-  return child !== null && allJobs(child).some(({ status }) => status === 'running' || status === 'ready');
-}
-
 /**
  * Returns whether a trigger job has released its resource group. The jobs of its child must then not run again on their
- * own, because nothing holds the group for them.
+ * own, because other deployments could come between them.
  */
 function hasReleased({ planned, status }: PipelineJobState): boolean {
   return holdsResourceGroup(planned) && hasEnded(status);

@@ -213,3 +213,7 @@ export function locateJobs(state: PipelineState): readonly LocatedJob[] {
 export function isPlayable({ status, view }: PipelineJobState): boolean {
   return status === 'manual' && view === null;
 }
+
+export function hasRunningChild({ child }: PipelineJobState): boolean {
+  return child !== null && allJobs(child).some(({ status }) => status === 'running' || status === 'ready');
+}

@@ -5,7 +5,7 @@ import type { QuorateClient } from '../../../../src/client/client.ts';
 import { isClientError } from '../../../../src/client/http/client-error.ts';
 import { holdsResourceGroup } from './job-spec.ts';
 import type { PipelineListener } from './pipeline-event.ts';
-import { allJobs, hasStarted } from './pipeline-state.ts';
+import { allJobs, hasRunningChild, hasStarted } from './pipeline-state.ts';
 import { PIPELINE_LABELS } from './record.ts';
 import { stopPipeline } from './stop-pipeline.ts';
 import { StoredRun } from './stored-run.ts';
@@ -89,8 +89,9 @@ export async function interrupt(run: StoredRun): Promise<boolean> {
       return true;
     case 'interruptible': {
       // A trigger job keeps its resource group while its child runs, because that may have jobs that go on.
-      const cancelled = jobs.flatMap(({ planned, view, child }) => {
-        const isNeeded = holdsResourceGroup(planned) && child?.status === 'running';
+      const cancelled = jobs.flatMap((job) => {
+        const { planned, view, child } = job;
+        const isNeeded = holdsResourceGroup(planned) && hasRunningChild(job);
         if (!planned.interruptible || view === null || isFinalView(view) || isNeeded) return [];
         return { id: view.id, mode: holdsResourceGroup(planned) && child === null ? 'queued' : 'any' } as const;
       });

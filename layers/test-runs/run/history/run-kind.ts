@@ -7,7 +7,7 @@ import type { HistoryRun } from './segment.ts';
 
 // A run is compared with earlier runs of its command and filters, to find tests that are gone. Without lists of inputs,
 // the latest run is enough, because it has either shown or accepted each loss before it. A run in a job with a list may
-// see only some of the tests, so it accepts nothing about other lists, unless it has passed a `--max-skipped` itself.
+// see only some of the tests, so it replaces only the runs of that list, unless it has passed a `--max-skipped` itself.
 // A run with such a limit therefore looks back to the last run that had a limit or no list, and must have the tests of
 // the latest run of each list since then. Jobs that are meant to have different tests need different suites.
 
@@ -56,7 +56,7 @@ function selectionOfAll({ id, selection }: HistoryRun): string | undefined {
   return id.split(' ')[1] ?? selection;
 }
 
-/** Whether a run has shown or accepted every loss of a test before it, in all lists. */
+/** Whether a run has seen all tests, or has been compared with the runs of all lists that had ended before it. */
 function coversAllLists(run: HistoryRun): boolean {
   return run.selection === selectionOfAll(run) || run.id.endsWith(` ${WITH_LIMIT}`);
 }

@@ -33,17 +33,20 @@ export function compareWithBaseline(report: Report, baseline: Baseline | null, l
   if (baseline === null) return { notices: [], excess: checkSkipLimit(report.cases, 0, limit) };
   const { ofSameList, ofOtherLists, branch } = baseline;
   const own = ofSameList ?? [];
-  const further = new Map(ofOtherLists.map((one) => [caseTitle(one), one]));
-  for (const one of own) further.delete(caseTitle(one));
-  const lost = findLostTests([...own, ...further.values()], report);
+  const others = [...new Map(ofOtherLists.map((one) => [caseTitle(one), one])).values()];
+  const ownTitles = new Set(own.map(caseTitle));
+  const all = [...own, ...others.filter((one) => !ownTitles.has(caseTitle(one)))];
+  const notices = describeLostTests(findLostTests(all, report), branch);
+  // Tests that only another branch has do not count as gone, because they may be newer than the current branch.
+  if (branch === 'other') return { notices, excess: checkSkipLimit(report.cases, 0, limit) };
   // An added case makes up for one that is gone, so that renaming a test fails no run. Only a run with the same list
   // shows that a case is new, and was not merely outside of a list.
-  const added = ofSameList === null ? 0 : countAdded(ofSameList, report);
-  // Tests that only another branch has do not count as gone, because they may be newer than the current branch.
-  const fewer = branch === 'other' ? 0 : Math.max(lost.gone.length - added, 0);
-  const excess = checkSkipLimit(report.cases, fewer, limit);
-  const mayBeIntended = excess !== null && fewer > 0 && ofOtherLists.length > 0;
-  return { notices: [...describeLostTests(lost, branch), ...(mayBeIntended ? [OTHER_LIST] : [])], excess };
+  const fewerThanOwn = findLostTests(own, report).gone.length - countAdded(own, report);
+  const newForOthers = ofSameList === null ? 0 : countAdded(all, report);
+  const fewerThanOthers = findLostTests(others, report).gone.length - newForOthers;
+  const excess = checkSkipLimit(report.cases, Math.max(fewerThanOwn, fewerThanOthers, 0), limit);
+  const mayBeIntended = excess !== null && fewerThanOthers > Math.max(fewerThanOwn, 0);
+  return { notices: mayBeIntended ? [...notices, OTHER_LIST] : notices, excess };
 }
 
 /** Returns the number of cases that have run now, and are not among the earlier ones. */
