@@ -7,7 +7,7 @@ export type CaseName = Pick<CaseReport, 'suite' | 'name' | 'pool' | 'outside'>;
 
 /** The cases that the runs with which a run is compared have not skipped. */
 export interface Baseline {
-  /** Those of the run with the same list of inputs, or with none like the present run. Null if there is no such run. */
+  /** The cases of the run that had the same list of inputs as this one, or no list either. Null without such a run. */
   readonly ofSameList: readonly CaseName[] | null;
   readonly ofOtherLists: readonly CaseName[];
   readonly branch: 'own' | 'other';
