@@ -53,6 +53,11 @@ export class BranchHistory {
     }
   }
 
+  /** Returns each run once, although several segments may contain it. */
+  runs(): readonly HistoryRun[] {
+    return [...new Map(this.#segments.flatMap(({ runs }) => runs.map((run) => [run.id, run]))).values()];
+  }
+
   subjects(): readonly HistorySubject[] {
     return Array.from(this.#holders.keys(), subjectOf);
   }
@@ -71,7 +76,7 @@ export class BranchHistory {
 
   /** Returns the cases with which a run of this kind is compared, or null if there is no earlier run for that. */
   baselineOf(kind: RunKind): Omit<Baseline, 'branch'> | null {
-    const runs = comparedRuns(this.#runs(), kind);
+    const runs = comparedRuns(this.runs(), kind);
     if (runs.length === 0) return null;
     const casesOf = (some: readonly HistoryRun[]): readonly CaseName[] => some.flatMap((run) => this.#casesOf(run));
     const equal = runs.filter(({ selection }) => selection === kind.selection);
@@ -89,16 +94,11 @@ export class BranchHistory {
     const since = Math.min(this.#lastRunAt, Date.now()) - LIMITS.testHistoryTtlMs;
     const entries = this.#holders.keys().map((key) => [key, joinSamples(this.#sampleLists(key))] as const);
     const current = entries.filter(([, samples]) => samples.some(({ at }) => at >= since));
-    return buildSegment(current, new Set(latestOfEachKind(this.#runs()).map(({ id }) => id)));
+    return buildSegment(current, new Set(latestOfEachKind(this.runs()).map(({ id }) => id)));
   }
 
   #sampleLists(key: string): readonly (readonly RunSample[])[] {
     return this.#holders.get(key)?.map((segment) => samplesIn(segment, key)) ?? [];
-  }
-
-  /** Returns each run once, although several segments may contain it. */
-  #runs(): readonly HistoryRun[] {
-    return [...new Map(this.#segments.flatMap(({ runs }) => runs.map((run) => [run.id, run]))).values()];
   }
 
   #casesOf({ id, pool, outside }: HistoryRun): readonly CaseName[] {

@@ -65,7 +65,9 @@ export async function openHistory(
       return ofFallback ? { ...ofFallback, branch: 'other' } : null;
     },
     record: (results, kind) =>
-      stored.append(segmentOfReport(results, kind)).catch((error: unknown) => report('write', error)),
+      stored
+        .append(segmentOfReport(results, kind, own?.runs() ?? []))
+        .catch((error: unknown) => report('write', error)),
   };
 }
 
@@ -92,13 +94,17 @@ export function toSamples(
  * Returns the results of a test run as a segment. Each pool is stored as a run of its own, because a test that passes
  * in one pool and fails in another is not flaky.
  */
-function segmentOfReport({ startedAt, cases, tests }: Results, kind: RunKind | undefined): HistorySegment {
+function segmentOfReport(
+  { startedAt, cases, tests }: Results,
+  kind: RunKind | undefined,
+  earlier: readonly HistoryRun[],
+): HistorySegment {
   const segments = Array.from(
     Map.groupBy(tests, ({ pool }) => pool),
     ([pool, own]) => {
       const ownCases = cases.filter((one) => one.pool === pool && one.test !== null);
       const outside = ownCases.filter((one) => one.outside).map(caseKey);
-      const run = { id: newRunId(kind), at: Date.parse(startedAt), pool };
+      const run = { id: newRunId(kind, earlier), at: Date.parse(startedAt), pool };
       const comparison = kind && { selection: kind.selection, ...(outside.length > 0 && { outside }) };
       return segmentOfRun({ ...run, ...comparison }, { tests: own, cases: ownCases });
     },

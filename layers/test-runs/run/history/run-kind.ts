@@ -7,9 +7,9 @@ import type { HistoryRun } from './segment.ts';
 
 // A run is compared with earlier runs of its command and filters, to find tests that are gone. Without lists of inputs,
 // the latest run is enough, because it has either shown or accepted each loss before it. A run in a job with a list may
-// see only some of the tests, so it replaces only the runs of that list, unless it has passed a `--max-skipped` itself.
-// A run with such a limit therefore looks back to the last run that had a limit or no list, and must have the tests of
-// the latest run of each list since then. Jobs that are meant to have different tests need different suites.
+// see only some of the tests, so it replaces only the runs of that list. If it has passed a `--max-skipped`, it also
+// replaces the runs with which it was compared, but none that ran beside it. A run with such a limit must have the tests
+// of every run that is not replaced. Jobs that are meant to have different tests therefore need different suites.
 
 /** What decides with which earlier runs a run is compared. */
 export interface RunKind {
@@ -23,8 +23,6 @@ export interface RunKind {
 
 /** One run of `quorate test`. The history stores each of its pools as a run of its own, with the same time. */
 type Pools = readonly HistoryRun[];
-
-const WITH_LIMIT = 'limit';
 
 export function kindOf({
   settings,
@@ -46,28 +44,34 @@ export function kindOf({
 /**
  * Returns a new id, which for a run with a list also has the rest of its kind. Version 0.5 would drop further fields when
  * it compacts a history.
+ * @param earlier the runs that the branch had when this one read its history
  */
-export function newRunId(kind: RunKind | undefined): string {
+export function newRunId(kind: RunKind | undefined, earlier: readonly HistoryRun[]): string {
   if (kind === undefined || kind.selection === kind.selectionOfAll) return randomUUID();
-  return [randomUUID(), kind.selectionOfAll, ...(kind.hasLimit ? [WITH_LIMIT] : [])].join(' ');
+  const replaced = kind.hasLimit ? comparedRuns(earlier, kind) : [];
+  return [randomUUID(), kind.selectionOfAll, ...(replaced.length > 0 ? [timeOf(replaced)] : [])].join(' ');
 }
 
 function selectionOfAll({ id, selection }: HistoryRun): string | undefined {
   return id.split(' ')[1] ?? selection;
 }
 
-/** Whether a run has seen all tests, or has been compared with the runs of all lists that had ended before it. */
-function coversAllLists(run: HistoryRun): boolean {
-  return run.selection === selectionOfAll(run) || run.id.endsWith(` ${WITH_LIMIT}`);
+/** Returns the time up to which a run replaces the runs of all lists, or null if it replaces only those of its own. */
+function replacesUntil(run: HistoryRun): number | null {
+  const justBefore = run.at - 1;
+  if (run.selection === selectionOfAll(run)) return justBefore;
+  const comparedUntil = Number(run.id.split(' ')[2]);
+  // A run must not replace itself, which it would after one from a machine whose clock is ahead.
+  return Number.isNaN(comparedUntil) ? null : Math.min(comparedUntil, justBefore);
 }
 
 /** Returns the runs with which one of this kind is compared. */
 export function comparedRuns(runs: readonly HistoryRun[], kind: RunKind): readonly HistoryRun[] {
   if (!kind.hasLimit) return latestOf(runs.filter(({ selection }) => selection === kind.selection));
   const ofCommand = runs.filter((run) => selectionOfAll(run) === kind.selectionOfAll);
-  const since = timeOf(ofCommand.filter(coversAllLists));
+  const replacedUntil = ofCommand.reduce((last, run) => Math.max(last, replacesUntil(run) ?? last), -Infinity);
   const byList = Map.groupBy(
-    ofCommand.filter(({ at }) => at >= since),
+    ofCommand.filter(({ at }) => at > replacedUntil),
     ({ selection }) => selection,
   );
   return [...byList.values()].flatMap(latestOf);
@@ -76,7 +80,7 @@ export function comparedRuns(runs: readonly HistoryRun[], kind: RunKind): readon
 /** Returns the runs that later ones may be compared with. Runs of other kinds must not push out their samples. */
 export function latestOfEachKind(runs: readonly HistoryRun[]): readonly HistoryRun[] {
   const comparable = runs.filter(({ selection }) => selection !== undefined);
-  const kinds = Map.groupBy(comparable, (run) => `${run.selection} ${coversAllLists(run)}`);
+  const kinds = Map.groupBy(comparable, (run) => `${run.selection} ${replacesUntil(run) === null}`);
   const newestFirst = Array.from(kinds.values(), latestOf).sort((a, b) => timeOf(b) - timeOf(a));
   return newestFirst.slice(0, LIMITS.testHistoryBaselines).flat();
 }

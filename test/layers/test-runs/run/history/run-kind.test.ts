@@ -1,13 +1,24 @@
 import { expect, it } from 'vitest';
 import { comparedRuns, newRunId } from '../../../../../layers/test-runs/run/history/run-kind.ts';
+import type { HistoryRun } from '../../../../../layers/test-runs/run/history/segment.ts';
 
-/** Returns the positions of the runs with which the last one is compared. Each is written as its list, with `!` for a limit. */
+/**
+ * Returns the positions of the runs with which the last one is compared. Each is written as its list, with `!` for a
+ * limit, and with `&` before it if it runs beside the one before.
+ */
 function comparedAmong(written: string): readonly number[] {
-  const kinds = written
-    .split(' ')
-    .map((text) => ({ selection: text.replace('!', ''), selectionOfAll: 'all', hasLimit: text.endsWith('!') }));
-  const runs = kinds.slice(0, -1).map((kind, at) => ({ id: newRunId(kind), at, pool: '', selection: kind.selection }));
-  return comparedRuns(runs, kinds.at(-1)!).map(({ at }) => at);
+  const texts = written.split(' ');
+  const kindOf = (text: string) => ({
+    selection: text.replace(/[!&]/g, ''),
+    selectionOfAll: 'all',
+    hasLimit: text.endsWith('!'),
+  });
+  const runs: HistoryRun[] = [];
+  for (const [at, text] of texts.slice(0, -1).entries()) {
+    const id = newRunId(kindOf(text), text.startsWith('&') ? runs.slice(0, -1) : runs);
+    runs.push({ id, at, pool: '', selection: kindOf(text).selection });
+  }
+  return comparedRuns(runs, kindOf(texts.at(-1)!)).map(({ at }) => at);
 }
 
 it.each([
@@ -20,6 +31,15 @@ it.each([
   ['a b all a!', [2]],
   ['a all b! a', [0]],
   ['all a', []],
+  ['all! &a! all!', [0, 1]],
+  ['all! ab! &a! a!', [1, 2]],
 ])('the last run of %s is compared with the runs %j', (runs, expected) => {
   expect(comparedAmong(runs)).toEqual(expected);
+});
+
+it('a run does not replace itself after one from a machine whose clock is ahead', () => {
+  const kind = { selection: 'a', selectionOfAll: 'all', hasLimit: true };
+  const ahead = { id: newRunId(kind, []), at: 9, pool: '', selection: 'a' };
+  const next = { ...ahead, id: newRunId(kind, [ahead]), at: 5 };
+  expect(comparedRuns([ahead, next], kind)).not.toEqual([]);
 });
