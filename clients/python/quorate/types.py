@@ -623,6 +623,8 @@ class _Job(TypedDict):
 
 
 class Job(_Job, total=False):
+    cancelRequestedAt: str
+    """When the job was asked to stop. Present only until its machine has stopped it."""
     awaitedBy: str
     """The id of a job that waits for this one. That job may also be its parent."""
     deploymentAbove: str

@@ -92,6 +92,9 @@ export const jobView = z
     exitCode: z.int().nullable().describe('The exit code of the last attempt, or null if there is none.'),
     signal: z.string().nullable(),
     reason: z.string().nullable(),
+    cancelRequestedAt: z
+      .exactOptional(time)
+      .describe('When the job was asked to stop. Present only until its machine has stopped it.'),
     attempts: z.array(attemptView),
     parent: z.string().nullable(),
     awaitedBy: z
@@ -132,6 +135,7 @@ export function toJobView(job: Job): JobView {
     exitCode: last?.exitCode ?? null,
     signal: last?.signal ?? null,
     reason: isFinal(job) ? job.reason : null,
+    ...('cancel' in job && job.cancel !== null && { cancelRequestedAt: toTime(job.cancel.at) }),
     attempts,
     parent: job.plan.parent,
     ...(job.plan.awaitedBy !== undefined && { awaitedBy: job.plan.awaitedBy }),

@@ -546,6 +546,30 @@ describe(
       expect(await repo.verdictOf(repo.push('change', { more: '' }))).toBe('failure');
     });
 
+    it.each([
+      ['released', { resource_group: 'live' }],
+      ['ungrouped', {}],
+    ])('cancels the delayed step of an older deployment whose trigger job is %s', async (project, group) => {
+      const trigger = { include: 'child.yml', strategy: 'depend' };
+      const repo = await connectNew(cluster(), gitea, project, {
+        deploy: { trigger, environment: 'production', ...group },
+      });
+      const promote = { script: 'true', needs: ['apply'], when: 'delayed', start_in: '1 hour' };
+      const child = { plan: { script: 'true' }, apply: { script: 'true', when: 'manual' }, promote };
+      const commit = repo.push('release', { 'child.yml': JSON.stringify(child) });
+      expect(await repo.verdictOf(commit)).toBe('success');
+      const [pipeline] = (await repo.client.pipelines.list({ commit })).items;
+      expect((await repo.quorate(['pipeline', 'play', 'deploy > apply', pipeline!.id, '--detach'])).code).toBe(0);
+      const step = await waitUntil(
+        'the delayed step',
+        async () => (await repo.client.jobs.list({ group: pipeline!.id, name: 'deploy > promote' })).items[0] ?? null,
+        { timeoutMs: 120_000 },
+      );
+      const newer = repo.push('release', { 'child.yml': JSON.stringify({ plan: child.plan }) });
+      expect(await repo.verdictOf(newer)).toBe('success');
+      expect(await repo.client.jobs.get(step.id)).toMatchObject({ state: 'cancelled', attempts: [] });
+    });
+
     it('has the identity of a protected ref only on such a ref', async () => {
       const script = 'echo "$TOKEN" | cut -d . -f 2 | tr _- /+ | base64 -d || true';
       const repo = await connectNew(cluster(), gitea, 'identified', {

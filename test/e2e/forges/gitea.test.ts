@@ -178,7 +178,7 @@ describe('a repository of Gitea', { ...needs('gitea', 'sandboxes'), timeout: 240
     expect(await repo.verdictOf(commit)).toBe('success');
     const [pipeline] = (await repo.client.pipelines.list({ commit })).items;
     const jobNamed = async (name: string) => (await repo.client.jobs.list({ group: pipeline!.id, name })).items[0]!;
-    const holder = await repo.client.jobs.wait((await jobNamed('deploy')).id);
+    const holder = await jobNamed('deploy');
     expect((await repo.quorate(['pipeline', 'play', 'deploy > apply', pipeline!.id])).code).toBe(0);
     expect((await jobNamed('deploy > plan')).spec.resourceGroup).toBeUndefined();
     expect((await jobNamed('deploy > apply')).spec.resourceGroup).toBe(holder.spec.resourceGroup);

@@ -6,7 +6,7 @@ import { LIMITS } from '../../../../src/base/limits.ts';
 import { shorten } from '../../../../src/base/text.ts';
 import { deploymentOf } from '../../../../src/jobs/debug-copy.ts';
 import type { PipelineView } from '../../api/pipeline-view.ts';
-import { ENVIRONMENT_LABELS } from '../../rules/pipelines/deployment.ts';
+import { ENVIRONMENT_LABELS, INHERITED_ACTION } from '../../rules/pipelines/deployment.ts';
 import { hashJobPath, hasStarted, hasTakenGroupForChild, type PipelineJobState } from './pipeline-state.ts';
 import { isPlaceholder } from './placeholder.ts';
 import type { StoredRun } from './stored-run.ts';
@@ -26,8 +26,8 @@ interface OtherDeployment {
 
 interface Deployment {
   readonly environment: string;
-  /** Whether the environment is that of a trigger job above it. Such a job may be one step of the deployment. */
-  readonly isInherited: boolean;
+  /** Whether the job is one step of the deployment of a trigger job above it, which has not released a resource group. */
+  readonly isCoveredByTrigger: boolean;
   /**
    * When a user has started the job or a trigger job above it by name, in milliseconds, or 0. This may be a rollback, so
    * it may follow the newer deployments that were submitted before then.
@@ -54,10 +54,10 @@ export class DeploymentOrder {
     // The name of a trigger job stands for the jobs of its child too, until one of these is retried again.
     const plays = ancestry.map((named) => run.decisions.played[hashJobPath(named)]);
     const requestedAt = Math.max(...plays.map((play) => (play?.generation === generation ? (play.byNameAt ?? 0) : 0)));
-    const isStep = trigger !== undefined && deploymentOf(trigger.spec) === shorten(environment);
+    const isOfTrigger = trigger !== undefined && deploymentOf(trigger.spec) === shorten(environment);
     // A step that waits for the resource group by itself could run after the whole deployment of a newer commit.
-    const isInherited = isStep && releasedGroupAbove(run, path) === undefined;
-    return new DeploymentOrder(run, { environment, isInherited, requestedAt });
+    const isCoveredByTrigger = isOfTrigger && releasedGroupAbove(run, path) === undefined;
+    return new DeploymentOrder(run, { environment, isCoveredByTrigger, requestedAt });
   }
 
   private constructor(run: StoredRun, deployment: Deployment) {
@@ -105,7 +105,7 @@ export class DeploymentOrder {
   /** Returns the deployments of other commits that wait or have started, except those that a rollback undoes. */
   async #findOthers(): Promise<readonly OtherDeployment[]> {
     const { client, group } = this.#run;
-    const { environment, isInherited, requestedAt } = this.#deployment;
+    const { environment, isCoveredByTrigger, requestedAt } = this.#deployment;
     const own = await client.pipelines.get(group.id);
     const label = [`${ENVIRONMENT_LABELS.name}=${shorten(environment)}`];
     const found: OtherDeployment[] = [];
@@ -113,10 +113,13 @@ export class DeploymentOrder {
       const { id, commit, status } = other;
       const isNewer = isNewerThan(other, own);
       if (commit === own.commit || (!isNewer && status !== 'running')) continue;
-      for await (const job of client.jobs.all({ group: id, label }))
-        // A newer trigger job that waits for the resource group must not interrupt the steps of this deployment.
-        if (isDeployment(job) && (hasStarted(job) || (!isInherited && !isFinalView(job))))
-          found.push({ isNewer, commit, job });
+      const jobs = await Array.fromAsync(client.jobs.all({ group: id, label }));
+      // A newer trigger job that waits for the resource group must not interrupt the steps of this deployment.
+      const counts = (job: JobView): boolean => hasStarted(job) || (!isCoveredByTrigger && !isFinalView(job));
+      const deployments = jobs.filter((job) => isDeployment(job) && counts(job));
+      // The steps of an older deployment can be passed unless their trigger job holds a resource group for them.
+      const steps = isNewer || jobs.some(holdsGroupForChild) ? [] : jobs.filter(isStep);
+      found.push(...[...deployments, ...steps].map((job) => ({ isNewer, commit, job })));
     }
     return found.filter(({ isNewer, job }) => !isNewer || Date.parse(job.submittedAt) > requestedAt);
   }
@@ -132,14 +135,18 @@ export class DeploymentOrder {
 }
 
 /**
- * Returns the resource group of the nearest trigger job above a job that has taken one, if that job has ended. Only
+ * Returns the resource group of the nearest trigger job above a job that has taken one, if it no longer holds it. Only
  * connected repositories get it, because the pipelines of earlier versions may rely on jobs that run side by side.
  */
 export function releasedGroupAbove(run: StoredRun, path: readonly string[]): string | undefined {
   if (run.record.event === undefined) return undefined;
   const triggers = path.slice(1).flatMap((_, at) => run.submittedJob(path.slice(0, at + 1)) ?? []);
   const holder = triggers.findLast(hasTakenGroupForChild);
-  return holder !== undefined && isFinalView(holder) ? holder.spec.resourceGroup : undefined;
+  return holder === undefined || holdsGroupForChild(holder) ? undefined : holder.spec.resourceGroup;
+}
+
+function holdsGroupForChild(job: JobView): boolean {
+  return hasTakenGroupForChild(job) && !isFinalView(job) && job.cancelRequestedAt === undefined;
 }
 
 /**
@@ -174,4 +181,9 @@ function postponedUntil({ waitsFor }: JobView): number {
 
 function isDeployment(job: JobView): boolean {
   return job.parent === null && !isPlaceholder(job) && job.spec.labels?.[ENVIRONMENT_LABELS.action] === undefined;
+}
+
+/** Whether a job has only the environment of a trigger job above it. */
+function isStep(job: JobView): boolean {
+  return job.parent === null && job.spec.labels?.[ENVIRONMENT_LABELS.action] === INHERITED_ACTION;
 }

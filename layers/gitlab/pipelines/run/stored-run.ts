@@ -112,12 +112,19 @@ export class StoredRun {
     return this.#submitted.get(hashJobPath(path))?.view ?? null;
   }
 
-  /** @param mode with `queued`, a job that has got a machine goes on */
-  async cancelJob(id: string, mode: 'any' | 'queued' = 'any'): Promise<void> {
+  /**
+   * Cancels a job, and returns false if it is too late for that.
+   * @param mode with `queued`, a job that has got a machine goes on
+   */
+  async cancelJob(id: string, mode: 'any' | 'queued' = 'any'): Promise<boolean> {
     const tooLate = mode === 'queued' ? ['alreadyFinal', 'wrongState'] : ['alreadyFinal'];
-    await this.client.jobs.cancel(id, mode === 'queued' ? { mode } : {}).catch((error: unknown) => {
-      if (!(error instanceof ApiError) || !tooLate.includes(error.code)) throw error;
-    });
+    try {
+      await this.client.jobs.cancel(id, { mode });
+      return true;
+    } catch (error) {
+      if (error instanceof ApiError && tooLate.includes(error.code)) return false;
+      throw error;
+    }
   }
 
   /**

@@ -89,14 +89,16 @@ export async function interrupt(run: StoredRun): Promise<boolean> {
       return true;
     case 'interruptible': {
       // A trigger job keeps its resource group while its child runs, because that may have jobs that go on.
-      const cancelled = jobs.flatMap((job) => {
+      const interruptible = jobs.flatMap((job) => {
         const { planned, view, child } = job;
         const isNeeded = holdsResourceGroup(planned) && hasRunningChild(job);
         if (!planned.interruptible || view === null || isFinalView(view) || isNeeded) return [];
+        // A waiting trigger job may get its machine meanwhile. It then begins its child, and must go on too.
         return { id: view.id, mode: holdsResourceGroup(planned) && child === null ? 'queued' : 'any' } as const;
       });
-      for (const { id, mode } of cancelled) await run.cancelJob(id, mode);
-      return cancelled.length > 0;
+      let hasCancelled = false;
+      for (const { id, mode } of interruptible) if (await run.cancelJob(id, mode)) hasCancelled = true;
+      return hasCancelled;
     }
   }
 }
