@@ -8,6 +8,7 @@ import type { QuorateClient } from '../../../src/client/client.ts';
 import { isClientError } from '../../../src/client/http/client-error.ts';
 import type { SchedulerOptions } from '../../../src/testing/scheduler.ts';
 import { reserveResultsFolder } from '../../../node/client/results-folder.ts';
+import { UsageError } from '../../../node/client/usage-error.ts';
 import { CoverageMerger } from './coverage/coverage-merger.ts';
 import { detectFramework } from './detect-framework.ts';
 import { type DispatchContext, dispatchTests, type RunResults } from './dispatch/dispatch-tests.ts';
@@ -16,7 +17,7 @@ import { ReturnedFiles } from './files/returned-files.ts';
 import { androidFramework } from './frameworks/android/android.ts';
 import type { Framework } from './frameworks/common/framework.ts';
 import { EarlierTry, passedTestsOf } from './history/earlier-try.ts';
-import { identifySuite, type SuiteIdentity } from './history/identify-suite.ts';
+import { branchInVariables, identifySuite, type SuiteIdentity } from './history/identify-suite.ts';
 import { openHistory, type SuiteHistory } from './history/open-history.ts';
 import { kindOf } from './history/run-kind.ts';
 import { hintsFor, noticesBeforeRun } from './project/differences.ts';
@@ -101,10 +102,29 @@ export async function openTestRun(dependencies: TestRunDependencies, given: Test
   cleanup.use(await reserveResultsFolder(targets.folder));
   await clearReports(targets);
   const around = await surroundingsOf(dependencies);
-  const identity = await identifySuite(folder, withRefOf(around.job, dependencies.env), given);
+  const envWithRef = withRefOf(around.job, dependencies.env);
+  if (around.job?.spec.inputs?.only !== undefined && dependsOnHistory(given)) expectNamedHistory(given, envWithRef);
+  const identity = await identifySuite(folder, envWithRef, given);
   const owned = cleanup.move();
   const run = { ...identity, dependencies, settings, folder, location, framework, quarantine, targets };
   return { ...run, ...around, [Symbol.asyncDispose]: () => owned.disposeAsync() };
+}
+
+function dependsOnHistory({ maxSkipped, history }: TestRunSettings): boolean {
+  return maxSkipped !== undefined && history === 'use';
+}
+
+/**
+ * Refuses a run that would take the name of its history from git. A list of inputs can leave the repository out, and
+ * under another name the run would miss the tests that are gone.
+ */
+function expectNamedHistory({ suite, branch }: TestRunSettings, env: NodeJS.ProcessEnv): void {
+  const missing = [...(suite ? [] : ['--suite']), ...(branch || branchInVariables(env) ? [] : ['--branch'])];
+  if (missing.length === 0) return;
+  throw new UsageError(
+    `in a job that lists its inputs, --max-skipped requires ${missing.join(' and ')}`,
+    'to compare with earlier runs, use the names that "quorate tests list" shows for them',
+  );
 }
 
 /**
@@ -374,13 +394,24 @@ function projectRequestOf(run: TestRun, signal: AbortSignal): ProjectFilesReques
 
 function siteRequestOf(run: TestRun, given: ProjectFilesRequest & Pick<SiteRequest, 'files' | 'cleanup'>): SiteRequest {
   const { suite, framework, job, secrets } = run;
-  const { project, poolBy = [], usesSerial, maxSkipped, history } = run.settings;
+  const { project, poolBy = [], usesSerial } = run.settings;
   const needsOne = framework.isOneTest === true && framework.script === undefined;
   const count = run.settings.workers.count ?? (needsOne && poolBy.length === 0 ? 1 : undefined);
   const workers = { ...run.settings.workers, count };
   const { onEvent } = run.dependencies;
-  const dependsOnHistory = maxSkipped !== undefined && history === 'use';
-  return { ...given, suite, framework, project, poolBy, usesSerial, workers, job, dependsOnHistory, secrets, onEvent };
+  return {
+    ...given,
+    suite,
+    framework,
+    project,
+    poolBy,
+    usesSerial,
+    workers,
+    job,
+    dependsOnHistory: dependsOnHistory(run.settings),
+    secrets,
+    onEvent,
+  };
 }
 
 function openSite({ dependencies: { client }, targets }: TestRun, request: SiteRequest): Promise<Site<CopyWorkspace>> {

@@ -595,7 +595,7 @@ describe('reuse', needs('sandboxes'), () => {
       JSON.stringify({
         tests: {
           variables: list === null ? {} : { QUORATE_INPUTS: list },
-          script: `quorate test --max-skipped 0 ${flags} --list 'ls */*.sh' -- sh {test}`,
+          script: `quorate test --suite all --max-skipped 0 ${flags} --list 'ls */*.sh' -- sh {test}`,
         },
       });
 
@@ -652,6 +652,31 @@ describe('reuse', needs('sandboxes'), () => {
       expect((await run()).ran).toEqual(['tests']);
       git('rm', '-r', 'b');
       await expectOneGone();
+    });
+
+    it('requires the names of the history, which a list could change', async () => {
+      const { quorate } = await team();
+      const config = configOf('a').replace('--suite all', '');
+      const { path } = await projectFolder({ '.gitlab-ci.yml': config, 'a/one.sh': '' });
+      const inPipeline = await quorate('pipeline', 'run', '-C', path, '--cpu', '0.1');
+      expect(inPipeline.stdout).toMatch(/--max-skipped requires --suite(?! and)/);
+      expect(inPipeline.code).toBe(1);
+      const job = ['run', '--access', 'project', '--command-line', '--input', path, '--reuse', '--only', '**/*.sh'];
+      const alone = await quorate(
+        ...job,
+        '--',
+        'quorate',
+        'test',
+        '--max-skipped',
+        '0',
+        '--list',
+        'ls',
+        '--',
+        'sh',
+        '{test}',
+      );
+      expect(alone.stderr).toContain('--max-skipped requires --suite and --branch');
+      expect(alone.code).not.toBe(0);
     });
 
     it('reuses a job whose run has no history', async () => {

@@ -57,9 +57,13 @@ async function suiteOf(folder: string, env: NodeJS.ProcessEnv): Promise<string> 
 }
 
 async function branchOf(folder: string, env: NodeJS.ProcessEnv): Promise<string> {
+  return branchInVariables(env) ?? (await askGit(folder, ['branch', '--show-current'])) ?? 'HEAD';
+}
+
+/** Returns the branch that a CI system names, if there is one. */
+export function branchInVariables(env: NodeJS.ProcessEnv): string | undefined {
   const values = Object.values(BRANCH_VARIABLES).flatMap((names) => names.map((name) => env[name]));
-  const named = values.find(Boolean)?.replace(/^(?:refs\/heads|(?:refs\/remotes\/)?origin)\//, '');
-  return named ?? (await askGit(folder, ['branch', '--show-current'])) ?? 'HEAD';
+  return values.find(Boolean)?.replace(/^(?:refs\/heads|(?:refs\/remotes\/)?origin)\//, '');
 }
 
 /** Shortens a long name. The result ends with a hash, so that names with the same beginning stay different. */

@@ -99,12 +99,13 @@ function segmentOfReport(
   kind: RunKind | undefined,
   earlier: readonly HistoryRun[],
 ): HistorySegment {
+  const endedAt = Date.now();
   const segments = Array.from(
     Map.groupBy(tests, ({ pool }) => pool),
     ([pool, own]) => {
       const ownCases = cases.filter((one) => one.pool === pool && one.test !== null);
       const outside = ownCases.filter((one) => one.outside).map(caseKey);
-      const run = { id: newRunId(kind, earlier), at: Date.parse(startedAt), pool };
+      const run = { id: newRunId(kind, earlier, endedAt), at: Date.parse(startedAt), pool };
       const comparison = kind && { selection: kind.selection, ...(outside.length > 0 && { outside }) };
       return segmentOfRun({ ...run, ...comparison }, { tests: own, cases: ownCases });
     },

@@ -42,27 +42,32 @@ export function kindOf({
 }
 
 /**
- * Returns a new id, which for a run with a list also has the rest of its kind. Version 0.5 would drop further fields when
- * it compacts a history.
+ * Returns a new id, which has the rest of the run's kind and its times. Version 0.5 would drop further fields when it
+ * compacts a history.
  * @param earlier the runs that the branch had when this one read its history
  */
-export function newRunId(kind: RunKind | undefined, earlier: readonly HistoryRun[]): string {
-  if (kind === undefined || kind.selection === kind.selectionOfAll) return randomUUID();
-  const replaced = kind.hasLimit ? comparedRuns(earlier, kind) : [];
-  return [randomUUID(), kind.selectionOfAll, ...(replaced.length > 0 ? [timeOf(replaced)] : [])].join(' ');
+export function newRunId(kind: RunKind | undefined, earlier: readonly HistoryRun[], endedAt: number): string {
+  if (kind === undefined) return randomUUID();
+  const compared = kind.hasLimit && kind.selection !== kind.selectionOfAll ? comparedRuns(earlier, kind) : [];
+  const comparedUntil = compared.length > 0 ? [Math.max(...compared.map(endOf))] : [];
+  return [randomUUID(), kind.selectionOfAll, endedAt, ...comparedUntil].join(' ');
 }
 
 function selectionOfAll({ id, selection }: HistoryRun): string | undefined {
   return id.split(' ')[1] ?? selection;
 }
 
-/** Returns the time up to which a run replaces the runs of all lists, or null if it replaces only those of its own. */
+/** Returns when a run was recorded. Earlier versions have stored only its start. */
+function endOf({ id, at }: HistoryRun): number {
+  return Math.max(Number(id.split(' ')[2]) || at, at);
+}
+
+/** Returns the time by which the runs that this one replaces had ended, or null if it replaces only those of its list. */
 function replacesUntil(run: HistoryRun): number | null {
-  const justBefore = run.at - 1;
-  if (run.selection === selectionOfAll(run)) return justBefore;
-  const comparedUntil = Number(run.id.split(' ')[2]);
+  if (run.selection === selectionOfAll(run)) return run.at - 1;
+  const comparedUntil = Number(run.id.split(' ')[3]);
   // A run must not replace itself, which it would after one from a machine whose clock is ahead.
-  return Number.isNaN(comparedUntil) ? null : Math.min(comparedUntil, justBefore);
+  return Number.isNaN(comparedUntil) ? null : Math.min(comparedUntil, endOf(run) - 1);
 }
 
 /** Returns the runs with which one of this kind is compared. */
@@ -70,11 +75,8 @@ export function comparedRuns(runs: readonly HistoryRun[], kind: RunKind): readon
   if (!kind.hasLimit) return latestOf(runs.filter(({ selection }) => selection === kind.selection));
   const ofCommand = runs.filter((run) => selectionOfAll(run) === kind.selectionOfAll);
   const replacedUntil = ofCommand.reduce((last, run) => Math.max(last, replacesUntil(run) ?? last), -Infinity);
-  const byList = Map.groupBy(
-    ofCommand.filter(({ at }) => at > replacedUntil),
-    ({ selection }) => selection,
-  );
-  return [...byList.values()].flatMap(latestOf);
+  const byList = Map.groupBy(ofCommand, ({ selection }) => selection);
+  return [...byList.values()].flatMap(latestOf).filter((run) => endOf(run) > replacedUntil);
 }
 
 /** Returns the runs that later ones may be compared with. Runs of other kinds must not push out their samples. */

@@ -6,7 +6,7 @@ import type { Sample } from '../../../../src/testing/test.ts';
 
 /** One pool of a run of `quorate test`, or one imported file. */
 export interface HistoryRun {
-  /** A unique text. See `newRunId` for that of a run with a list of inputs. */
+  /** A unique text. See `newRunId` for that of a run with a `selection`. */
   readonly id: string;
   readonly at: number;
   readonly pool: string;

@@ -2,6 +2,7 @@ import type { JobSpec } from '../../../../src/api/fields/job-spec.ts';
 import { REF_NAME_LABEL } from '../../../../src/jobs/listed-checkout.ts';
 import type { JobView } from '../../../../src/api/views/views.ts';
 import { isJobId } from '../../../../src/base/ids.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
 import type { WorkerSettings } from '../settings/settings.ts';
@@ -23,7 +24,9 @@ export async function findEnclosingJob({ jobs }: QuorateClient, env: NodeJS.Proc
 
 /** Adds the name of its ref to the variables of a job that lists its inputs, and has that name only as a label. */
 export function withRefOf(job: JobView | null, env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
-  return { CI_COMMIT_REF_NAME: job?.spec.labels?.[REF_NAME_LABEL], ...env };
+  const name = job?.spec.labels?.[REF_NAME_LABEL];
+  // A label of the greatest length may have only the beginning of the name.
+  return name?.length === LIMITS.nameLength ? env : { CI_COMMIT_REF_NAME: name, ...env };
 }
 
 /**

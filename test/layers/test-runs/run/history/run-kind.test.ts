@@ -15,7 +15,7 @@ function comparedAmong(written: string): readonly number[] {
   });
   const runs: HistoryRun[] = [];
   for (const [at, text] of texts.slice(0, -1).entries()) {
-    const id = newRunId(kindOf(text), text.startsWith('&') ? runs.slice(0, -1) : runs);
+    const id = newRunId(kindOf(text), text.startsWith('&') ? runs.slice(0, -1) : runs, at);
     runs.push({ id, at, pool: '', selection: kindOf(text).selection });
   }
   return comparedRuns(runs, kindOf(texts.at(-1)!)).map(({ at }) => at);
@@ -39,7 +39,23 @@ it.each([
 
 it('a run does not replace itself after one from a machine whose clock is ahead', () => {
   const kind = { selection: 'a', selectionOfAll: 'all', hasLimit: true };
-  const ahead = { id: newRunId(kind, []), at: 9, pool: '', selection: 'a' };
-  const next = { ...ahead, id: newRunId(kind, [ahead]), at: 5 };
+  const ahead = { id: newRunId(kind, [], 9), at: 9, pool: '', selection: 'a' };
+  const next = { ...ahead, id: newRunId(kind, [ahead], 5), at: 5 };
   expect(comparedRuns([ahead, next], kind)).not.toEqual([]);
+});
+
+it.each(['ab', 'all'])('a slow run of %s is not replaced by runs that began and ended beside it', (selection) => {
+  const kind = { selection: 'a', selectionOfAll: 'all', hasLimit: true };
+  const slow = { id: newRunId({ ...kind, selection }, [], 50), at: 0, pool: '', selection };
+  const first = { id: newRunId(kind, [], 20), at: 10, pool: '', selection: 'a' };
+  const second = { ...first, id: newRunId(kind, [first], 40), at: 30 };
+  expect(comparedRuns([slow, first, second], kind)).toEqual([slow, second]);
+});
+
+it('a run of an earlier version counts until one has passed the limit against it', () => {
+  const kind = { selection: 'a', selectionOfAll: 'all', hasLimit: true };
+  const old = { id: 'a-random-id', at: 0, pool: '', selection: 'all' };
+  const next = { id: newRunId(kind, [old], 20), at: 10, pool: '', selection: 'a' };
+  expect(comparedRuns([old], kind)).toEqual([old]);
+  expect(comparedRuns([old, next], kind)).toEqual([next]);
 });
