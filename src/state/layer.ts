@@ -26,6 +26,7 @@ export { hashPrefixTerm, LIST_INDEXES, type IndexRules } from './tables/index-ru
 export { ownerOfGroup, type PreparedChange, type TokenUse } from './tables/layer-hooks.ts';
 export { ProjectTable } from './tables/project-table.ts';
 export type { IndexSelection } from './tables/record-index.ts';
+export { hasSparedMembers } from './tables/cancelled-members.ts';
 export { followUpKey } from './tables/records.ts';
 export { Table } from './tables/table.ts';
 

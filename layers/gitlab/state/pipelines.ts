@@ -7,7 +7,7 @@ import { holderOf, type ProjectAmount } from '../../../src/base/shares.ts';
 import { type Group, reopenGroup, countUnfinishedJobs } from '../../../src/jobs/group.ts';
 import type { UnfinishedJob } from '../../../src/jobs/job.ts';
 import type { JobPlan } from '../../../src/jobs/plan.ts';
-import { followUpKey, type PreparedChange, refuseOverShare } from '../../../src/state/layer.ts';
+import { followUpKey, hasSparedMembers, type PreparedChange, refuseOverShare } from '../../../src/state/layer.ts';
 import { type Lineage, type Pipeline, wokenPipeline } from '../rules/pipelines/pipeline.ts';
 import { type Caller, type ChangeSet, type ClusterState, limitOf, mayIn } from '../../../src/state/index.ts';
 import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
@@ -56,8 +56,8 @@ export function assignNumber(changes: ChangeSet, project: string): Pick<Pipeline
 }
 
 /** Refuses to reopen a pipeline while its jobs are being cancelled, because reopening would stop the cancellation. */
-export function refuseReopening({ followUps }: ClusterState, id: GroupId): Refusal | null {
-  if (!followUps.has(followUpKey('members', id))) return null;
+export function refuseReopening(state: ClusterState, id: GroupId): Refusal | null {
+  if (!state.followUps.has(followUpKey('members', id)) && !hasSparedMembers(state, id)) return null;
   return refuse('wrongState', 'the jobs of the pipeline are still being cancelled; try again');
 }
 

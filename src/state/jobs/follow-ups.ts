@@ -2,7 +2,9 @@ import { assert, unreachable } from '../../base/errors.ts';
 import type { JobId } from '../../base/ids.ts';
 import { isRefusal } from '../../base/refusal.ts';
 import { waitsForDependencies, type UnfinishedJob } from '../../jobs/job.ts';
+import { hasKeptResourceGroup } from '../../jobs/kept-resource-group.ts';
 import { cancelJob, dependsOnEnd, isRecordedCount, meetDependency } from '../../jobs/lifecycle.ts';
+import { hasMembersToStop } from '../tables/cancelled-members.ts';
 import type { ChangeSet } from '../tables/change-set.ts';
 import { loseWithRunner, staleAttempts } from './lost-attempts.ts';
 import type { FollowUpRecord } from '../tables/records.ts';
@@ -54,8 +56,16 @@ function carryOut(changes: ChangeSet, record: FollowUpRecord, part: readonly Job
         if (job?.state === 'waiting') changes.putJob(job, meetDependency(job, record.job, record.outcome, changes.now));
       }
       break;
-    case 'children':
     case 'members':
+      changes.putFollowUp({ ...record, after: last });
+      for (const id of part) {
+        const job = jobs.get(id);
+        const isSpared =
+          job !== undefined && hasKeptResourceGroup(job) && hasMembersToStop(changes.state, record.group);
+        if (!isSpared) cancelWithChildren(changes, id, record.by);
+      }
+      break;
+    case 'children':
     case 'scheduled':
       changes.putFollowUp({ ...record, after: last });
       for (const id of part) cancelWithChildren(changes, id, record.by);

@@ -40,6 +40,7 @@ import { isInProject } from '../../projects/project-settings.ts';
 import type { ProjectStoredBytes } from '../../projects/stored-bytes.ts';
 import type { Schedule } from '../../schedules/schedule.ts';
 import { AuditTrail } from './audit-trail.ts';
+import { hasMembersToStop, hasSparedMembers } from './cancelled-members.ts';
 import { clusterHas } from './cluster-level.ts';
 import { allocate, deallocate, enterJob, leaveJob, setScheduleDue } from './derived.ts';
 import {
@@ -403,7 +404,14 @@ export class ChangeSet extends TableChanges {
     const counted = countJob(group, before?.state ?? null, state, this.now);
     if (failsWith(counted, state)) this.cancelGroup(counted, `the end of ${id}`);
     else this.putGroup(counted);
+    this.#cancelSparedMembers(counted);
     if (before === null) for (const layer of this.#layers) layer.groupJoined?.(this, group.id, plan);
+  }
+
+  /** Continues the cancellation of a group with the jobs that it has spared, once its other jobs are final. */
+  #cancelSparedMembers({ id, cancelled }: Group): void {
+    if (cancelled === null || hasMembersToStop(this.state, id) || !hasSparedMembers(this.state, id)) return;
+    this.putFollowUp({ kind: 'members', group: id, by: cancelled.by, after: 0, at: this.now.at });
   }
 
   putGroup(group: Group): void {

@@ -74,6 +74,14 @@ export async function connectNew(
         { timeoutMs: 120_000 },
       );
     },
+    /** Waits until the latest pipeline of a commit has submitted the job with this name. */
+    async submittedJob(commit: string, job: string) {
+      const find = async () => {
+        const [pipeline] = (await team.client.pipelines.list({ commit })).items;
+        return (pipeline && (await team.client.jobs.list({ group: pipeline.id, name: job })).items[0]) ?? null;
+      };
+      return await waitUntil(`the job ${job}`, find, { timeoutMs: 120_000 });
+    },
     /** Returns the logs of the jobs of a commit's latest pipeline. */
     async logOf(commit: string) {
       const [pipeline] = (await team.client.pipelines.list({ commit })).items;

@@ -560,15 +560,90 @@ describe(
       expect(await repo.verdictOf(commit)).toBe('success');
       const [pipeline] = (await repo.client.pipelines.list({ commit })).items;
       expect((await repo.quorate(['pipeline', 'play', 'deploy > apply', pipeline!.id, '--detach'])).code).toBe(0);
-      const step = await waitUntil(
-        'the delayed step',
-        async () => (await repo.client.jobs.list({ group: pipeline!.id, name: 'deploy > promote' })).items[0] ?? null,
-        { timeoutMs: 120_000 },
-      );
+      const step = await repo.submittedJob(commit, 'deploy > promote');
       const newer = repo.push('release', { 'child.yml': JSON.stringify({ plan: child.plan }) });
       expect(await repo.verdictOf(newer)).toBe('success');
       expect(await repo.client.jobs.get(step.id)).toMatchObject({ state: 'cancelled', attempts: [] });
     });
+
+    it.each([
+      ['shares-no-group', 'cancelled', {}, {}],
+      ['holds-another-group', 'cancelled', { resource_group: 'web' }, {}],
+      ['holds-the-group', 'waiting', { resource_group: 'live' }, { environment: 'production' }],
+      ['only-verifies', 'waiting', { environment: { name: 'production', action: 'verify' } }, {}],
+    ])('finds an older delayed step whose trigger job %s, and leaves it %s', async (project, state, web, step) => {
+      const triggerOf = (include: string) => ({ trigger: { include, strategy: 'depend' }, environment: 'production' });
+      const delayed = { script: 'true', when: 'delayed', start_in: '1 hour' };
+      const repo = await connectNew(cluster(), gitea, project, { check: CHECK });
+      const older = repo.push('release', {
+        '.gitlab-ci.yml': JSON.stringify({
+          api: { ...triggerOf('api.yml'), resource_group: 'api' },
+          web: { ...triggerOf('web.yml'), ...web },
+        }),
+        'api.yml': JSON.stringify({ watch: { ...delayed, environment: { name: 'production', action: 'verify' } } }),
+        // A pipeline in which no job has run would be superseded as a whole.
+        'web.yml': JSON.stringify({ plan: { script: 'true' }, promote: { ...delayed, needs: ['plan'], ...step } }),
+      });
+      await repo.submittedJob(older, 'api > watch');
+      const promote = await repo.submittedJob(older, 'web > promote');
+
+      const deploy = { script: 'true', environment: 'production', resource_group: 'live' };
+      // The pipeline checks its deployment before it submits a job that had to wait for another one.
+      const config = { deploy, first: { script: 'true' }, second: { script: 'true', needs: ['first'] } };
+      await repo.submittedJob(repo.push('release', { '.gitlab-ci.yml': JSON.stringify(config) }), 'second');
+      expect(await repo.client.jobs.get(promote.id)).toMatchObject({ state, attempts: [] });
+    });
+
+    it.each(['superseded', 'failed'])('is deployed after the child of a %s pipeline has stopped', async (project) => {
+      const trigger = { include: 'child.yml', strategy: 'depend' };
+      const deploy = { trigger, resource_group: 'live' };
+      const repo = await connectNew(cluster(), gitea, project, { check: CHECK });
+      const step = { script: 'echo started; sleep 600', after_script: 'sleep 5', interruptible: project !== 'failed' };
+      const older = repo.push('release', {
+        '.gitlab-ci.yml': JSON.stringify({
+          workflow: { auto_cancel: { on_job_failure: 'all' } },
+          deploy,
+          lint: { script: 'false', when: 'manual', allow_failure: false },
+        }),
+        'child.yml': JSON.stringify({ step }),
+      });
+      const first = await repo.submittedJob(older, 'deploy > step');
+      await waitUntil('its script', async () => /^started/m.test(await repo.logOf(older)), { timeoutMs: 120_000 });
+      const newer = repo.push('release', {
+        '.gitlab-ci.yml': JSON.stringify({ deploy }),
+        'child.yml': JSON.stringify({ step: { script: 'true' } }),
+      });
+      const holder = await repo.submittedJob(newer, 'deploy');
+      if (project === 'failed') await repo.quorate(['pipeline', 'play', 'lint', first.spec.group!, '--detach']);
+      expect(await repo.verdictOf(newer)).toBe('success');
+      const { state, finalAt } = await repo.client.jobs.wait(first.id);
+      const { attempts } = await repo.client.jobs.get(holder.id);
+      expect(state).toBe('cancelled');
+      expect(Date.parse(attempts[0]!.startedAt!)).toBeGreaterThanOrEqual(Date.parse(finalAt!));
+    });
+
+    it.each(['conservative', 'interruptible'])(
+      'spares a child that forbids it, below a parent that is %s',
+      async (mode) => {
+        const repo = await connectNew(cluster(), gitea, mode, { check: CHECK });
+        const older = repo.push('release', {
+          '.gitlab-ci.yml': JSON.stringify({
+            workflow: { auto_cancel: { on_new_commit: mode } },
+            nested: { trigger: { include: 'child.yml', strategy: 'depend' } },
+          }),
+          'child.yml': JSON.stringify({
+            workflow: { auto_cancel: { on_new_commit: 'none' } },
+            step: { script: 'sleep 600', interruptible: true },
+          }),
+        });
+        const step = await repo.submittedJob(older, 'nested > step');
+        const newer = repo.push('release', { '.gitlab-ci.yml': JSON.stringify({ check: CHECK }) });
+        expect(await repo.verdictOf(newer)).toBe('success');
+        expect(await repo.client.jobs.get(step.id)).not.toHaveProperty('cancelRequestedAt');
+        expect((await repo.client.jobs.get(step.id)).finalAt).toBeNull();
+        await repo.client.pipelines.cancel(step.spec.group!);
+      },
+    );
 
     it('has the identity of a protected ref only on such a ref', async () => {
       const script = 'echo "$TOKEN" | cut -d . -f 2 | tr _- /+ | base64 -d || true';

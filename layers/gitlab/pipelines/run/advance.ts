@@ -3,7 +3,7 @@ import { isFinalView } from '../../../../src/api/views/views.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
 import { retryRequest } from '../../../../node/client/retry-request.ts';
 import { DeploymentOrder } from './deployment-order.ts';
-import { holdsResourceGroup } from './job-spec.ts';
+import { holdsGroupForRunningChild, holdsResourceGroup } from './job-spec.ts';
 import {
   allJobs,
   allPipelines,
@@ -121,7 +121,10 @@ export function dueJobs(state: PipelineState, played: readonly string[]): readon
 function obsoleteJobs(state: PipelineState): readonly string[] {
   const stopped = allPipelines(state).filter(({ isStopped }) => isStopped);
   const released = allJobs(state).filter(({ planned, status }) => holdsResourceGroup(planned) && hasEnded(status));
-  const jobs = [...stopped.flatMap((pipeline) => pipeline.jobs), ...released];
+  const jobs = [
+    ...stopped.flatMap((pipeline) => pipeline.jobs).filter((job) => !holdsGroupForRunningChild(job)),
+    ...released,
+  ];
   return jobs.flatMap(({ view }) => (view === null || isFinalView(view) ? [] : [view.id]));
 }
 

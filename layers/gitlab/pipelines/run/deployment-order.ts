@@ -7,9 +7,9 @@ import { shorten } from '../../../../src/base/text.ts';
 import { deploymentOf } from '../../../../src/jobs/debug-copy.ts';
 import type { PipelineView } from '../../api/pipeline-view.ts';
 import { ENVIRONMENT_LABELS, INHERITED_ACTION } from '../../rules/pipelines/deployment.ts';
-import { hashJobPath, hasStarted, hasTakenGroupForChild, type PipelineJobState } from './pipeline-state.ts';
+import { allJobs, hashJobPath, hasStarted, hasTakenGroupForChild, type PipelineJobState } from './pipeline-state.ts';
 import { isPlaceholder } from './placeholder.ts';
-import type { StoredRun } from './stored-run.ts';
+import { StoredRun } from './stored-run.ts';
 
 // The tests of an older commit can take longer than those of a newer one. Its deployment is then refused.
 // So the deployments of one ref of a connected repository are submitted in the order of their commits, and a resource
@@ -20,6 +20,7 @@ import type { StoredRun } from './stored-run.ts';
 /** A job that deploys another commit of the same ref to the same environment. */
 interface OtherDeployment {
   readonly isNewer: boolean;
+  readonly pipeline: PipelineView['id'];
   readonly commit: PipelineView['commit'];
   readonly job: JobView;
 }
@@ -44,15 +45,11 @@ export class DeploymentOrder {
   static of(run: StoredRun, job: Pick<PipelineJobState, 'planned' | 'path' | 'generation'>): DeploymentOrder | null {
     const { planned, path, generation } = job;
     if (run.record.event === undefined || (planned.environment?.action ?? 'start') !== 'start') return null;
-    const ancestry = path.map((_, at) => path.slice(0, at + 1));
-    const trigger = ancestry
-      .slice(0, -1)
-      .flatMap((above) => run.submittedJob(above) ?? [])
-      .findLast((above) => isDeployment(above) && deploymentOf(above.spec) !== undefined);
+    const trigger = triggersAbove(run, path).findLast(isDeployment);
     const environment = planned.environment?.name ?? (trigger && deploymentOf(trigger.spec));
     if (environment === undefined) return null;
     // The name of a trigger job stands for the jobs of its child too, until one of these is retried again.
-    const plays = ancestry.map((named) => run.decisions.played[hashJobPath(named)]);
+    const plays = path.map((_, at) => run.decisions.played[hashJobPath(path.slice(0, at + 1))]);
     const requestedAt = Math.max(...plays.map((play) => (play?.generation === generation ? (play.byNameAt ?? 0) : 0)));
     const isOfTrigger = trigger !== undefined && deploymentOf(trigger.spec) === shorten(environment);
     // A step that waits for the resource group by itself could run after the whole deployment of a newer commit.
@@ -78,10 +75,23 @@ export class DeploymentOrder {
   /** Cancels a submitted job if it could run after a newer deployment, and the older ones that could run after it. */
   async withdrawOvertaken(own: JobView): Promise<void> {
     if (isPlaceholder(own)) return;
-    for (const { isNewer, job } of await this.#findOthers()) {
+    for (const other of await this.#findOthers()) {
+      const { isNewer, job } = other;
       if (isNewer && canRunAfter(own, job)) return await this.#withdraw(own);
-      if (!isNewer && isPostponedBeyond(job, own)) await this.#withdraw(job);
+      if (!isNewer && isPostponedBeyond(job, own) && (await this.#canPass(own, other))) await this.#withdraw(job);
     }
+  }
+
+  /** Whether an older job is a part of a deployment, and no trigger job above it holds the group that `own` waits for. */
+  async #canPass(own: JobView, { pipeline, job }: OtherDeployment): Promise<boolean> {
+    const run = await StoredRun.open(this.#run.client, pipeline).catch((error: unknown) => {
+      if (error instanceof Rejection && error.code === 'gone') return null;
+      return nullOn('notFound')(error);
+    });
+    if (run === null) return true;
+    const triggers = triggersAbove(run, allJobs(run.state()).find(({ view }) => view?.id === job.id)?.path ?? []);
+    const heldGroups = triggers.filter(holdsGroupForChild).map(({ spec }) => spec.resourceGroup);
+    return [job, ...triggers].some(isDeployment) && !heldGroups.includes(own.spec.resourceGroup);
   }
 
   /** Cancels a job unless it has got a machine meanwhile. Half a deployment would be worse than an outdated one. */
@@ -117,9 +127,8 @@ export class DeploymentOrder {
       // A newer trigger job that waits for the resource group must not interrupt the steps of this deployment.
       const counts = (job: JobView): boolean => hasStarted(job) || (!isCoveredByTrigger && !isFinalView(job));
       const deployments = jobs.filter((job) => isDeployment(job) && counts(job));
-      // The steps of an older deployment can be passed unless their trigger job holds a resource group for them.
-      const steps = isNewer || jobs.some(holdsGroupForChild) ? [] : jobs.filter(isStep);
-      found.push(...[...deployments, ...steps].map((job) => ({ isNewer, commit, job })));
+      const steps = isNewer ? [] : jobs.filter(isStep);
+      found.push(...[...deployments, ...steps].map((job) => ({ isNewer, pipeline: id, commit, job })));
     }
     return found.filter(({ isNewer, job }) => !isNewer || Date.parse(job.submittedAt) > requestedAt);
   }
@@ -140,9 +149,13 @@ export class DeploymentOrder {
  */
 export function releasedGroupAbove(run: StoredRun, path: readonly string[]): string | undefined {
   if (run.record.event === undefined) return undefined;
-  const triggers = path.slice(1).flatMap((_, at) => run.submittedJob(path.slice(0, at + 1)) ?? []);
-  const holder = triggers.findLast(hasTakenGroupForChild);
+  const holder = triggersAbove(run, path).findLast(hasTakenGroupForChild);
   return holder === undefined || holdsGroupForChild(holder) ? undefined : holder.spec.resourceGroup;
+}
+
+/** Returns the trigger jobs whose child pipelines contain a job, the outermost first. */
+function triggersAbove(run: StoredRun, path: readonly string[]): readonly JobView[] {
+  return path.slice(1).flatMap((_, at) => run.submittedJob(path.slice(0, at + 1)) ?? []);
 }
 
 function holdsGroupForChild(job: JobView): boolean {
@@ -180,7 +193,8 @@ function postponedUntil({ waitsFor }: JobView): number {
 }
 
 function isDeployment(job: JobView): boolean {
-  return job.parent === null && !isPlaceholder(job) && job.spec.labels?.[ENVIRONMENT_LABELS.action] === undefined;
+  const deploys = deploymentOf(job.spec) !== undefined && job.spec.labels?.[ENVIRONMENT_LABELS.action] === undefined;
+  return deploys && job.parent === null && !isPlaceholder(job);
 }
 
 /** Whether a job has only the environment of a trigger job above it. */

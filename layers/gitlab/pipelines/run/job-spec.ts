@@ -24,7 +24,7 @@ import { withCredentials, withRegistryLogin } from '../variables/registry-variab
 import { type ArtifactProducer, earliestStart, timesByDepth, timesOfHits } from './artifact-times.ts';
 import { type DeclaredInputs, declaredInputsOf, withDeclaredVariables } from './job-inputs.ts';
 import { machineForTags } from './machine-for-tags.ts';
-import { fullName } from './pipeline-state.ts';
+import { fullName, hasRunningChild, type PipelineJobState } from './pipeline-state.ts';
 import { PLACEHOLDER_COMMAND } from './placeholder.ts';
 import { PIPELINE_LABELS, PIPELINE_RETENTION, type RunRecord } from './record.ts';
 
@@ -308,6 +308,11 @@ export function triggerSpec(start: PipelineJobStart, child: string): JobSpec {
 /** Returns whether a trigger job holds a resource group for as long as its child pipeline runs. */
 export function holdsResourceGroup(job: PlannedJob): boolean {
   return job.kind === 'trigger' && job.strategy !== null && job.resourceGroup !== null;
+}
+
+/** Whether cancelling a trigger job would release its resource group before the jobs of its child have ended. */
+export function holdsGroupForRunningChild(job: PipelineJobState): boolean {
+  return holdsResourceGroup(job.planned) && hasRunningChild(job);
 }
 
 /**

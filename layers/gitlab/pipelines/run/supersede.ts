@@ -3,10 +3,11 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { isClientError } from '../../../../src/client/http/client-error.ts';
-import { holdsResourceGroup } from './job-spec.ts';
+import { holdsGroupForRunningChild, holdsResourceGroup } from './job-spec.ts';
 import type { PipelineListener } from './pipeline-event.ts';
-import { allJobs, hasRunningChild, hasStarted } from './pipeline-state.ts';
+import { allJobs, allPipelines, hasStarted } from './pipeline-state.ts';
 import { PIPELINE_LABELS } from './record.ts';
+import { hasEnded } from './status.ts';
 import { stopPipeline } from './stop-pipeline.ts';
 import { StoredRun } from './stored-run.ts';
 
@@ -78,20 +79,24 @@ function reasonOf(error: unknown): string {
 
 /** Cancels as much of a run as its `on_new_commit` allows, and returns whether anything was cancelled. */
 export async function interrupt(run: StoredRun): Promise<boolean> {
-  const jobs = allJobs(run.state());
+  const state = run.state();
+  const jobs = allJobs(state);
+  // A child pipeline can forbid this for its own jobs.
+  const exempt = allPipelines(state).flatMap((pipeline) => (pipeline.plan.onNewCommit === 'none' ? pipeline.jobs : []));
   switch (run.record.plan.onNewCommit) {
     case 'none':
       return false;
     case 'conservative':
       if (jobs.some(({ planned, view }) => planned.kind === 'script' && !planned.interruptible && hasStarted(view)))
         return false;
+      if (exempt.some(({ status }) => !hasEnded(status))) return false;
       await stopPipeline(run.client, run.group.id);
       return true;
     case 'interruptible': {
       // A trigger job keeps its resource group while its child runs, because that may have jobs that go on.
       const interruptible = jobs.flatMap((job) => {
         const { planned, view, child } = job;
-        const isNeeded = holdsResourceGroup(planned) && hasRunningChild(job);
+        const isNeeded = holdsGroupForRunningChild(job) || exempt.includes(job);
         if (!planned.interruptible || view === null || isFinalView(view) || isNeeded) return [];
         // A waiting trigger job may get its machine meanwhile. It then begins its child, and must go on too.
         return { id: view.id, mode: holdsResourceGroup(planned) && child === null ? 'queued' : 'any' } as const;

@@ -261,6 +261,34 @@ describe('a job that keeps its resource group', () => {
     expect(replica.job(1).state).toBe('waiting');
     expect(replica.job(2).state).toBe('queued');
   });
+
+  function afterCancellingItsGroup(level: number, ...steps: readonly Command[]): TestReplica {
+    const replica = TestReplica.founded();
+    const group = groupId(1);
+    replica.system({ kind: 'raiseLevel', level }, register(R1, I1));
+    replica.local(createGroup(1), submit(1, { spec: { ...KEEPER, group } }), submit(2, { spec: WAITER }));
+    replica.local(submit(3, { spec: { group } }), submit(4, { spec: { group } }));
+    replica.system(assign(1, 1, R1), started(1, 1), ...steps);
+    replica.local({ kind: 'cancelGroup', id: group });
+    replica.reload();
+    return replica;
+  }
+
+  it('is cancelled with its group only after the other jobs have stopped', () => {
+    const replica = afterCancellingItsGroup(6, assign(3, 1, R1), started(3, 1));
+    expect(replica.job(4).state).toBe('cancelled');
+    expect(replica.job(1)).not.toHaveProperty('cancel.by');
+    replica.system(ended(3, 1, FAILED));
+    expect(replica.job(1)).toHaveProperty('cancel.by');
+    expect(replica.job(2).state).toBe('waiting');
+    replica.system(ended(1, 1, FAILED));
+    expect(replica.job(2).state).toBe('queued');
+  });
+
+  it('is cancelled at once if no other job of its group runs, and below level 6', () => {
+    expect(afterCancellingItsGroup(6).job(1)).toHaveProperty('cancel.by');
+    expect(afterCancellingItsGroup(5, assign(3, 1, R1), started(3, 1)).job(1)).toHaveProperty('cancel.by');
+  });
 });
 
 const LOST_ALONE = { outcome: 'lost', exitCode: null, signal: null, reason: 'no disk space', usage: null } as const;

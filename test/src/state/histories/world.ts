@@ -152,7 +152,7 @@ export class World {
       {},
       { dependsOn: [{ job: near, on: pick(['succeeded', 'failed', 'finished'] as const, n) ?? 'finished' }] },
       { parent: near, detach: n % 4 === 0, ...(n % 5 === 0 && { awaitedBy: jobId(1 + (n % 3)) }) },
-      { group: this.group(n), ...(n % 2 === 0 ? { resourceGroup: 'one' } : {}) },
+      { group: this.group(n), ...(n % 2 === 0 && { resourceGroup: 'one' }), ...(n % 4 === 0 && KEEPS_RESOURCE_GROUP) },
       { resourceGroup: 'one', priority: n % 100, ...(n % 3 === 0 && KEEPS_RESOURCE_GROUP) },
       { priority: n % 100 },
     ];
