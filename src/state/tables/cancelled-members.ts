@@ -8,7 +8,7 @@ import type { ClusterState } from './state.ts';
 
 /** Whether the cancellation of a group must still spare the jobs that keep a resource group. */
 export function hasMembersToStop(state: ClusterState, group: GroupId): boolean {
-  return cancelledMembersOf(state, group).some((job) => job.keepsResourceGroup !== true);
+  return cancelledMembersOf(state, group).some((job) => !hasKeptResourceGroup(job));
 }
 
 /** Whether a cancelled group has a job that keeps a resource group, and has not been told to stop. */

@@ -594,6 +594,27 @@ describe(
       expect(await repo.client.jobs.get(promote.id)).toMatchObject({ state, attempts: [] });
     });
 
+    it('fails the step of an older child that is due while a newer deployment is delayed', async () => {
+      const repo = await connectNew(cluster(), gitea, 'unseen', { check: CHECK });
+      const pushConfig = (branch: string, config: object, files = {}) =>
+        repo.push(branch, { '.gitlab-ci.yml': JSON.stringify(config), ...files });
+      const blocking = pushConfig('other', { blocker: { script: 'sleep 600', resource_group: 'gate' } });
+      const blocker = await repo.submittedJob(blocking, 'blocker');
+      const child = {
+        build: { stage: 'build', script: 'true' },
+        plan: { script: 'true', resource_group: 'gate' },
+        apply: { stage: 'deploy', script: 'true' },
+      };
+      const deploy = { trigger: { include: 'child.yml', strategy: 'depend' }, environment: 'production' };
+      const older = pushConfig('release', { deploy }, { 'child.yml': JSON.stringify(child) });
+      await repo.submittedJob(older, 'deploy > plan');
+      const delayed = { script: 'true', environment: 'production', when: 'delayed', start_in: '1 hour' };
+      await repo.submittedJob(pushConfig('release', { delayed }), 'delayed');
+      await repo.client.jobs.cancel(blocker.id);
+      expect(await repo.verdictOf(older)).toBe('failure');
+      expect(await repo.logOf(older)).toContain('has begun or waits to deploy to production');
+    });
+
     it.each(['superseded', 'failed'])('is deployed after the child of a %s pipeline has stopped', async (project) => {
       const trigger = { include: 'child.yml', strategy: 'depend' };
       const deploy = { trigger, resource_group: 'live' };

@@ -191,7 +191,8 @@ function retryableJobs(state: PipelineState, name: string): readonly PipelineJob
     (job) => hasReleased(job) && job.child !== null && allJobs(job.child).some((inner) => ended.includes(inner)),
   );
   if (holder === undefined) return ended;
-  throw new Rejection('wrongState', `${fullName(holder)} has released its resource group: retry that job instead`);
+  const advice = 'retry that job instead, which repeats its whole child, even after a newer deployment';
+  throw new Rejection('wrongState', `${fullName(holder)} has released its resource group: ${advice}`);
 }
 
 /**

@@ -4,6 +4,7 @@ import { SHORT_COMMIT_LENGTH } from '../../../../src/api/wording/describe-reposi
 import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { shorten } from '../../../../src/base/text.ts';
+import type { QuorateClient } from '../../../../src/client/client.ts';
 import { deploymentOf } from '../../../../src/jobs/debug-copy.ts';
 import type { PipelineView } from '../../api/pipeline-view.ts';
 import { ENVIRONMENT_LABELS, INHERITED_ACTION } from '../../rules/pipelines/deployment.ts';
@@ -27,8 +28,8 @@ interface OtherDeployment {
 
 interface Deployment {
   readonly environment: string;
-  /** Whether the job is one step of the deployment of a trigger job above it, which has not released a resource group. */
-  readonly isCoveredByTrigger: boolean;
+  /** The trigger jobs above the job. */
+  readonly triggers: readonly JobView[];
   /**
    * When a user has started the job or a trigger job above it by name, in milliseconds, or 0. This may be a rollback, so
    * it may follow the newer deployments that were submitted before then.
@@ -45,16 +46,14 @@ export class DeploymentOrder {
   static of(run: StoredRun, job: Pick<PipelineJobState, 'planned' | 'path' | 'generation'>): DeploymentOrder | null {
     const { planned, path, generation } = job;
     if (run.record.event === undefined || (planned.environment?.action ?? 'start') !== 'start') return null;
-    const trigger = triggersAbove(run, path).findLast(isDeployment);
+    const triggers = triggersAbove(run, path);
+    const trigger = triggers.findLast(isDeployment);
     const environment = planned.environment?.name ?? (trigger && deploymentOf(trigger.spec));
     if (environment === undefined) return null;
     // The name of a trigger job stands for the jobs of its child too, until one of these is retried again.
     const plays = path.map((_, at) => run.decisions.played[hashJobPath(path.slice(0, at + 1))]);
     const requestedAt = Math.max(...plays.map((play) => (play?.generation === generation ? (play.byNameAt ?? 0) : 0)));
-    const isOfTrigger = trigger !== undefined && deploymentOf(trigger.spec) === shorten(environment);
-    // A step that waits for the resource group by itself could run after the whole deployment of a newer commit.
-    const isCoveredByTrigger = isOfTrigger && releasedGroupAbove(run, path) === undefined;
-    return new DeploymentOrder(run, { environment, isCoveredByTrigger, requestedAt });
+    return new DeploymentOrder(run, { environment, triggers, requestedAt });
   }
 
   private constructor(run: StoredRun, deployment: Deployment) {
@@ -75,23 +74,13 @@ export class DeploymentOrder {
   /** Cancels a submitted job if it could run after a newer deployment, and the older ones that could run after it. */
   async withdrawOvertaken(own: JobView): Promise<void> {
     if (isPlaceholder(own)) return;
-    for (const other of await this.#findOthers()) {
-      const { isNewer, job } = other;
+    const olderRuns = new Map<PipelineView['id'], Promise<StoredRun | null>>();
+    for (const { isNewer, pipeline, job } of await this.#findOthers()) {
       if (isNewer && canRunAfter(own, job)) return await this.#withdraw(own);
-      if (!isNewer && isPostponedBeyond(job, own) && (await this.#canPass(own, other))) await this.#withdraw(job);
+      if (isNewer || !isPostponedBeyond(job, own)) continue;
+      const run = await olderRuns.getOrInsertComputed(pipeline, (id) => openIfStored(this.#run.client, id));
+      if (run === null || canPass(own, job, run)) await this.#withdraw(job);
     }
-  }
-
-  /** Whether an older job is a part of a deployment, and no trigger job above it holds the group that `own` waits for. */
-  async #canPass(own: JobView, { pipeline, job }: OtherDeployment): Promise<boolean> {
-    const run = await StoredRun.open(this.#run.client, pipeline).catch((error: unknown) => {
-      if (error instanceof Rejection && error.code === 'gone') return null;
-      return nullOn('notFound')(error);
-    });
-    if (run === null) return true;
-    const triggers = triggersAbove(run, allJobs(run.state()).find(({ view }) => view?.id === job.id)?.path ?? []);
-    const heldGroups = triggers.filter(holdsGroupForChild).map(({ spec }) => spec.resourceGroup);
-    return [job, ...triggers].some(isDeployment) && !heldGroups.includes(own.spec.resourceGroup);
   }
 
   /** Cancels a job unless it has got a machine meanwhile. Half a deployment would be worse than an outdated one. */
@@ -115,7 +104,7 @@ export class DeploymentOrder {
   /** Returns the deployments of other commits that wait or have started, except those that a rollback undoes. */
   async #findOthers(): Promise<readonly OtherDeployment[]> {
     const { client, group } = this.#run;
-    const { environment, isCoveredByTrigger, requestedAt } = this.#deployment;
+    const { environment, triggers, requestedAt } = this.#deployment;
     const own = await client.pipelines.get(group.id);
     const label = [`${ENVIRONMENT_LABELS.name}=${shorten(environment)}`];
     const found: OtherDeployment[] = [];
@@ -124,9 +113,9 @@ export class DeploymentOrder {
       const isNewer = isNewerThan(other, own);
       if (commit === own.commit || (!isNewer && status !== 'running')) continue;
       const jobs = await Array.fromAsync(client.jobs.all({ group: id, label }));
-      // A newer trigger job that waits for the resource group must not interrupt the steps of this deployment.
-      const counts = (job: JobView): boolean => hasStarted(job) || (!isCoveredByTrigger && !isFinalView(job));
-      const deployments = jobs.filter((job) => isDeployment(job) && counts(job));
+      // A newer job that waits for the resource group of this deployment must not interrupt its steps.
+      const waits = (job: JobView): boolean => !isFinalView(job) && !(isNewer && waitsForOneOf(job, triggers));
+      const deployments = jobs.filter((job) => isDeployment(job) && (hasStarted(job) || waits(job)));
       const steps = isNewer ? [] : jobs.filter(isStep);
       found.push(...[...deployments, ...steps].map((job) => ({ isNewer, pipeline: id, commit, job })));
     }
@@ -151,6 +140,27 @@ export function releasedGroupAbove(run: StoredRun, path: readonly string[]): str
   if (run.record.event === undefined) return undefined;
   const holder = triggersAbove(run, path).findLast(hasTakenGroupForChild);
   return holder === undefined || holdsGroupForChild(holder) ? undefined : holder.spec.resourceGroup;
+}
+
+/** Returns null if the cluster no longer has the plan or all jobs of a pipeline. */
+async function openIfStored(client: QuorateClient, id: PipelineView['id']): Promise<StoredRun | null> {
+  return await StoredRun.open(client, id).catch((error: unknown) =>
+    error instanceof Rejection && error.code === 'gone' ? null : nullOn('notFound')(error),
+  );
+}
+
+/** Whether an older job is a part of a deployment, and no trigger job above it holds the group of the newer one. */
+function canPass(newer: JobView, older: JobView, olderRun: StoredRun): boolean {
+  const path = allJobs(olderRun.state()).find(({ view }) => view?.id === older.id)?.path ?? [];
+  const triggers = triggersAbove(olderRun, path);
+  const deployment = [...triggers, older].findLast(isDeployment);
+  if (deployment === undefined || deploymentOf(deployment.spec) !== deploymentOf(older.spec)) return false;
+  return !waitsForOneOf(newer, triggers);
+}
+
+/** Whether one of these trigger jobs holds the resource group of a job. */
+function waitsForOneOf({ spec }: JobView, triggers: readonly JobView[]): boolean {
+  return triggers.some((trigger) => holdsGroupForChild(trigger) && trigger.spec.resourceGroup === spec.resourceGroup);
 }
 
 /** Returns the trigger jobs whose child pipelines contain a job, the outermost first. */

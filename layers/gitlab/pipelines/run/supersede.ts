@@ -81,15 +81,17 @@ function reasonOf(error: unknown): string {
 export async function interrupt(run: StoredRun): Promise<boolean> {
   const state = run.state();
   const jobs = allJobs(state);
-  // A child pipeline can forbid this for its own jobs.
-  const exempt = allPipelines(state).flatMap((pipeline) => (pipeline.plan.onNewCommit === 'none' ? pipeline.jobs : []));
+  // The jobs of an unfinished child that forbids superseding. They also keep the parent from being cancelled as a whole.
+  const exempt = allPipelines(state)
+    .filter(({ plan, status }) => plan.onNewCommit === 'none' && !hasEnded(status))
+    .flatMap(allJobs);
   switch (run.record.plan.onNewCommit) {
     case 'none':
       return false;
     case 'conservative':
       if (jobs.some(({ planned, view }) => planned.kind === 'script' && !planned.interruptible && hasStarted(view)))
         return false;
-      if (exempt.some(({ status }) => !hasEnded(status))) return false;
+      if (exempt.length > 0) return false;
       await stopPipeline(run.client, run.group.id);
       return true;
     case 'interruptible': {
