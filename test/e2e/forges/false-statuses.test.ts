@@ -602,7 +602,7 @@ describe(
       const blocker = await repo.submittedJob(blocking, 'blocker');
       const child = {
         build: { stage: 'build', script: 'true' },
-        plan: { script: 'true', resource_group: 'gate' },
+        plan: { script: 'true', resource_group: 'gate', environment: { name: 'production', action: 'prepare' } },
         apply: { stage: 'deploy', script: 'true' },
       };
       const deploy = { trigger: { include: 'child.yml', strategy: 'depend' }, environment: 'production' };
@@ -613,6 +613,89 @@ describe(
       await repo.client.jobs.cancel(blocker.id);
       expect(await repo.verdictOf(older)).toBe('failure');
       expect(await repo.logOf(older)).toContain('has begun or waits to deploy to production');
+    });
+
+    it('cancels an older deployment that waits for another resource group than the newer one', async () => {
+      const repo = await connectNew(cluster(), gitea, 'regrouped', { check: CHECK });
+      const pushConfig = (branch: string, config: object) =>
+        repo.push(branch, { '.gitlab-ci.yml': JSON.stringify(config) });
+      const blocking = pushConfig('other', { blocker: { script: 'sleep 600', resource_group: 'gate' } });
+      const blocker = await repo.submittedJob(blocking, 'blocker');
+      const deploy = { stage: 'deploy', script: 'true', environment: 'production' };
+      const older = pushConfig('release', { check: CHECK, deploy: { ...deploy, resource_group: 'gate' } });
+      const waiting = await repo.submittedJob(older, 'deploy');
+      expect(await repo.verdictOf(pushConfig('release', { deploy }))).toBe('success');
+      await repo.client.jobs.cancel(blocker.id);
+      expect(await repo.client.jobs.wait(waiting.id)).toMatchObject({ state: 'cancelled', attempts: [] });
+    });
+
+    it('lets two older trigger jobs with their own groups finish while the newer ones wait', async () => {
+      const repo = await connectNew(cluster(), gitea, 'regions', { check: CHECK });
+      const blocking = repo.push('other', {
+        '.gitlab-ci.yml': JSON.stringify({ blocker: { script: 'sleep 600', resource_group: 'gate' } }),
+      });
+      const blocker = await repo.submittedJob(blocking, 'blocker');
+      const region = { trigger: { include: 'child.yml', strategy: 'depend' }, environment: 'production' };
+      const older = repo.push('release', {
+        '.gitlab-ci.yml': JSON.stringify({
+          eu: { ...region, resource_group: 'eu' },
+          us: { ...region, resource_group: 'us' },
+        }),
+        'child.yml': JSON.stringify({
+          build: { stage: 'build', script: 'true' },
+          plan: { script: 'true', resource_group: 'gate' },
+          apply: { stage: 'deploy', script: 'true' },
+        }),
+      });
+      for (const name of ['eu > plan', 'us > plan']) await repo.submittedJob(older, name);
+      const newer = repo.push('release', { more: '' });
+      for (const name of ['eu', 'us']) await repo.submittedJob(newer, name);
+      await repo.client.jobs.cancel(blocker.id);
+      await repo.verdictOf(older);
+      const plans = await Promise.all(['eu > plan', 'us > plan'].map((name) => repo.submittedJob(older, name)));
+      expect(plans.map(({ state }) => state)).toEqual(['succeeded', 'succeeded']);
+      // The newer deployment of the faster region may begin before the last step of the other one.
+      const applies = await Promise.all(['eu > apply', 'us > apply'].map((name) => repo.submittedJob(older, name)));
+      expect(applies.map(({ state }) => state)).toContain('succeeded');
+    });
+
+    it.each([
+      ['detached', 'deploy > slow'],
+      ['abandoned', 'deploy'],
+    ])('cancels an older delayed step that has lost its resource group: %s', async (project, ended) => {
+      const repo = await connectNew(cluster(), gitea, project, { check: CHECK });
+      const live = { environment: 'production', resource_group: 'live' };
+      const older = repo.push('release', {
+        '.gitlab-ci.yml': JSON.stringify({
+          deploy: { trigger: { include: 'child.yml', strategy: 'depend' }, ...live },
+        }),
+        'child.yml': JSON.stringify({
+          slow: { script: 'sleep 600' },
+          inner: { trigger: { include: 'grandchild.yml' } },
+        }),
+        'grandchild.yml': JSON.stringify({
+          plan: { script: 'true' },
+          promote: { script: 'true', needs: ['plan'], when: 'delayed', start_in: '1 hour' },
+        }),
+      });
+      const promote = await repo.submittedJob(older, 'deploy > inner > promote');
+      const newer = repo.push('release', { '.gitlab-ci.yml': JSON.stringify({ deploy: { script: 'true', ...live } }) });
+      await repo.submittedJob(newer, 'deploy');
+      await repo.client.jobs.cancel((await repo.submittedJob(older, ended)).id);
+      expect(await repo.verdictOf(newer)).toBe('success');
+      expect(await repo.client.jobs.get(promote.id)).toMatchObject({ state: 'cancelled', attempts: [] });
+      if (ended === 'deploy') await repo.client.groups.cancel(promote.spec.group!);
+    });
+
+    it('gives the released group to the jobs below a further trigger job without a strategy', async () => {
+      const deploy = { trigger: { include: 'child.yml', strategy: 'depend' }, resource_group: 'live' };
+      const repo = await connectNew(cluster(), gitea, 'unawaited', { check: CHECK });
+      const commit = repo.push('release', {
+        '.gitlab-ci.yml': JSON.stringify({ deploy }),
+        'child.yml': JSON.stringify({ inner: { trigger: { include: 'grandchild.yml' } } }),
+        'grandchild.yml': JSON.stringify({ apply: { script: 'true' } }),
+      });
+      expect((await repo.submittedJob(commit, 'deploy > inner > apply')).spec.resourceGroup).toMatch(/live$/);
     });
 
     it.each(['superseded', 'failed'])('is deployed after the child of a %s pipeline has stopped', async (project) => {

@@ -8,6 +8,7 @@ import {
   allJobs,
   allPipelines,
   fullName,
+  hasStarted,
   isNamed,
   isPlayable,
   type LocatedJob,
@@ -70,14 +71,14 @@ export async function advance({ run, start, changes, onState }: AdvanceOptions):
 }
 
 /**
- * Checks each unfinished deployment after its submission, and again whenever it has lost an attempt.
+ * Checks each deployment whenever it begins to wait and whenever it starts, even if it has ended by the time of the check.
  * @param checked the checks that this process has made, to which it adds
  */
 async function withdrawOvertakenDeployments(run: StoredRun, state: PipelineState, checked: Set<string>): Promise<void> {
   const due = allJobs(state).flatMap((job) => {
     const { view } = job;
-    if (view === null || isFinalView(view)) return [];
-    const key = `${view.id} ${view.attempts.filter(({ endedAt }) => endedAt !== null).length}`;
+    if (view === null || (isFinalView(view) && !hasStarted(view))) return [];
+    const key = `${view.id} ${view.attempts.length} ${view.state === 'running' || isFinalView(view)}`;
     const order = checked.has(key) ? null : DeploymentOrder.of(run, job);
     checked.add(key);
     return order === null ? [] : [{ order, view }];

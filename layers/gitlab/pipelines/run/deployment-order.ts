@@ -10,13 +10,14 @@ import type { PipelineView } from '../../api/pipeline-view.ts';
 import { ENVIRONMENT_LABELS, INHERITED_ACTION } from '../../rules/pipelines/deployment.ts';
 import { allJobs, hashJobPath, hasStarted, hasTakenGroupForChild, type PipelineJobState } from './pipeline-state.ts';
 import { isPlaceholder } from './placeholder.ts';
+import { PIPELINE_LABELS } from './record.ts';
 import { StoredRun } from './stored-run.ts';
 
 // The tests of an older commit can take longer than those of a newer one. Its deployment is then refused.
 // So the deployments of one ref of a connected repository are submitted in the order of their commits, and a resource
-// group runs them in that order. Only a job that waits for a time, as after the loss of its machine, can be passed in
-// its group. It is cancelled by whichever of the two pipelines notices the other. A trigger job whose child has begun keeps
-// its group instead.
+// group runs them in that order. A job can still be passed if it has another group or none, or if it waits for a time, as
+// after the loss of its machine. It is then cancelled by whichever of the two pipelines notices the other. A trigger job
+// whose child has begun keeps its group instead.
 
 /** A job that deploys another commit of the same ref to the same environment. */
 interface OtherDeployment {
@@ -28,12 +29,11 @@ interface OtherDeployment {
 
 interface Deployment {
   readonly environment: string;
-  /** The trigger jobs above the job. */
-  readonly triggers: readonly JobView[];
-  /**
-   * When a user has started the job or a trigger job above it by name, in milliseconds, or 0. This may be a rollback, so
-   * it may follow the newer deployments that were submitted before then.
-   */
+  /** The nearest trigger job above the job that deploys. */
+  readonly trigger: JobView | undefined;
+  /** The resource groups that trigger jobs above the job hold. */
+  readonly heldGroups: readonly string[];
+  /** See `requestedAtOf`. */
   readonly requestedAt: number;
 }
 
@@ -44,16 +44,14 @@ export class DeploymentOrder {
 
   /** Returns null for a job that needs no ordering. */
   static of(run: StoredRun, job: Pick<PipelineJobState, 'planned' | 'path' | 'generation'>): DeploymentOrder | null {
-    const { planned, path, generation } = job;
+    const { planned, path } = job;
     if (run.record.event === undefined || (planned.environment?.action ?? 'start') !== 'start') return null;
     const triggers = triggersAbove(run, path);
     const trigger = triggers.findLast(isDeployment);
     const environment = planned.environment?.name ?? (trigger && deploymentOf(trigger.spec));
     if (environment === undefined) return null;
-    // The name of a trigger job stands for the jobs of its child too, until one of these is retried again.
-    const plays = path.map((_, at) => run.decisions.played[hashJobPath(path.slice(0, at + 1))]);
-    const requestedAt = Math.max(...plays.map((play) => (play?.generation === generation ? (play.byNameAt ?? 0) : 0)));
-    return new DeploymentOrder(run, { environment, triggers, requestedAt });
+    const heldGroups = triggers.filter(holdsGroupForChild).flatMap(({ spec }) => spec.resourceGroup ?? []);
+    return new DeploymentOrder(run, { environment, trigger, heldGroups, requestedAt: requestedAtOf(run, job) });
   }
 
   private constructor(run: StoredRun, deployment: Deployment) {
@@ -76,11 +74,23 @@ export class DeploymentOrder {
     if (isPlaceholder(own)) return;
     const olderRuns = new Map<PipelineView['id'], Promise<StoredRun | null>>();
     for (const { isNewer, pipeline, job } of await this.#findOthers()) {
-      if (isNewer && canRunAfter(own, job)) return await this.#withdraw(own);
-      if (isNewer || !isPostponedBeyond(job, own)) continue;
+      if (isNewer && !isFinalView(own) && canRunAfter(own, job)) return await this.#withdraw(own);
+      if (isNewer || !canBePassed(job, own)) continue;
       const run = await olderRuns.getOrInsertComputed(pipeline, (id) => openIfStored(this.#run.client, id));
-      if (run === null || canPass(own, job, run)) await this.#withdraw(job);
+      if (run === null || this.#outdates(own, job, run)) await this.#withdraw(job);
     }
+  }
+
+  /** Whether an older job deploys to this environment, and is neither a rollback nor protected by a resource group. */
+  #outdates(own: JobView, older: JobView, olderRun: StoredRun): boolean {
+    const state = allJobs(olderRun.state()).find(({ view }) => view?.id === older.id);
+    const order = state && DeploymentOrder.of(olderRun, state);
+    if (!order) return false;
+    const { environment, heldGroups, requestedAt } = order.#deployment;
+    if (shorten(environment) !== shorten(this.#deployment.environment) || yieldsTo(own, heldGroups)) return false;
+    // A rollback also undoes the later steps of a deployment that had begun.
+    const { submittedAt } = this.#deployment.trigger ?? own;
+    return requestedAt < Date.parse(submittedAt);
   }
 
   /** Cancels a job unless it has got a machine meanwhile. Half a deployment would be worse than an outdated one. */
@@ -104,7 +114,7 @@ export class DeploymentOrder {
   /** Returns the deployments of other commits that wait or have started, except those that a rollback undoes. */
   async #findOthers(): Promise<readonly OtherDeployment[]> {
     const { client, group } = this.#run;
-    const { environment, triggers, requestedAt } = this.#deployment;
+    const { environment, heldGroups, requestedAt } = this.#deployment;
     const own = await client.pipelines.get(group.id);
     const label = [`${ENVIRONMENT_LABELS.name}=${shorten(environment)}`];
     const found: OtherDeployment[] = [];
@@ -113,9 +123,8 @@ export class DeploymentOrder {
       const isNewer = isNewerThan(other, own);
       if (commit === own.commit || (!isNewer && status !== 'running')) continue;
       const jobs = await Array.fromAsync(client.jobs.all({ group: id, label }));
-      // A newer job that waits for the resource group of this deployment must not interrupt its steps.
-      const waits = (job: JobView): boolean => !isFinalView(job) && !(isNewer && waitsForOneOf(job, triggers));
-      const deployments = jobs.filter((job) => isDeployment(job) && (hasStarted(job) || waits(job)));
+      const canInterfere = (job: JobView): boolean => !isFinalView(job) && !(isNewer && yieldsTo(job, heldGroups));
+      const deployments = jobs.filter((job) => isDeployment(job) && (hasStarted(job) || canInterfere(job)));
       const steps = isNewer ? [] : jobs.filter(isStep);
       found.push(...[...deployments, ...steps].map((job) => ({ isNewer, pipeline: id, commit, job })));
     }
@@ -149,18 +158,21 @@ async function openIfStored(client: QuorateClient, id: PipelineView['id']): Prom
   );
 }
 
-/** Whether an older job is a part of a deployment, and no trigger job above it holds the group of the newer one. */
-function canPass(newer: JobView, older: JobView, olderRun: StoredRun): boolean {
-  const path = allJobs(olderRun.state()).find(({ view }) => view?.id === older.id)?.path ?? [];
-  const triggers = triggersAbove(olderRun, path);
-  const deployment = [...triggers, older].findLast(isDeployment);
-  if (deployment === undefined || deploymentOf(deployment.spec) !== deploymentOf(older.spec)) return false;
-  return !waitsForOneOf(newer, triggers);
+/**
+ * Returns when a user has started a job or a trigger job above it by name, in milliseconds, or 0. This may be a rollback,
+ * so it may follow the newer deployments that were submitted before then.
+ */
+function requestedAtOf(run: StoredRun, { path, generation }: Pick<PipelineJobState, 'path' | 'generation'>): number {
+  // The name of a trigger job stands for the jobs of its child too, until one of these is retried again.
+  const plays = path.map((_, at) => run.decisions.played[hashJobPath(path.slice(0, at + 1))]);
+  return Math.max(...plays.map((play) => (play?.generation === generation ? (play.byNameAt ?? 0) : 0)));
 }
 
-/** Whether one of these trigger jobs holds the resource group of a job. */
-function waitsForOneOf({ spec }: JobView, triggers: readonly JobView[]): boolean {
-  return triggers.some((trigger) => holdsGroupForChild(trigger) && trigger.spec.resourceGroup === spec.resourceGroup);
+/** Whether a newer job leaves a step alone for now, for which these resource groups are held. */
+function yieldsTo(newer: JobView, heldGroups: readonly string[]): boolean {
+  // A trigger job deploys nothing itself, and each of its steps will be checked.
+  const isTrigger = newer.spec.labels?.[PIPELINE_LABELS.child] !== undefined;
+  return !hasStarted(newer) && heldGroups.some((group) => isTrigger || group === newer.spec.resourceGroup);
 }
 
 /** Returns the trigger jobs whose child pipelines contain a job, the outermost first. */
@@ -190,6 +202,13 @@ function canRunAfter(older: JobView, newer: JobView): boolean {
   const isPassed = older.state !== 'running' && hasStarted(newer);
   // The newer job may have been submitted between the check of the older one and its submission.
   return isPassed || newer.submittedAt <= older.submittedAt || isPostponedBeyond(older, newer);
+}
+
+function canBePassed(older: JobView, newer: JobView): boolean {
+  if (older.state !== 'waiting' && older.state !== 'queued') return false;
+  const { resourceGroup } = older.spec;
+  const sharesGroup = resourceGroup !== undefined && resourceGroup === newer.spec.resourceGroup;
+  return !sharesGroup || hasStarted(newer) || isPostponedBeyond(older, newer);
 }
 
 /** Returns whether a job waits for a time by which the other one may have started. */

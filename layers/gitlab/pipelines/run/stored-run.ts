@@ -113,13 +113,14 @@ export class StoredRun {
   }
 
   /**
-   * Cancels a job, and returns false if it is too late for that.
+   * Cancels a job of this run or another one, and returns false if it is too late for that.
    * @param mode with `queued`, a job that has got a machine goes on
    */
   async cancelJob(id: string, mode: 'any' | 'queued' = 'any'): Promise<boolean> {
     const tooLate = mode === 'queued' ? ['alreadyFinal', 'wrongState'] : ['alreadyFinal'];
     try {
-      await this.client.jobs.cancel(id, { mode });
+      const view = await this.client.jobs.cancel(id, { mode });
+      if (view.spec.group === this.#group.id) await this.#update(view);
       return true;
     } catch (error) {
       if (error instanceof ApiError && tooLate.includes(error.code)) return false;
