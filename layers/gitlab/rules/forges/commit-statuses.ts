@@ -49,6 +49,7 @@ export interface WantedStatus extends CommitStatus {
 export interface ReportedJob {
   readonly id: string | null;
   readonly name: string;
+  readonly kind: 'script' | 'trigger';
   readonly status: PipelineJobStatus;
   readonly allowFailure: boolean;
 }
@@ -109,9 +110,15 @@ export function jobStatuses(event: RepositoryEvent, jobs: readonly ReportedJob[]
   return jobs.map((job, position) => ({
     context: `${JOB_PREFIX}${clip(job.name, JOB_NAME_LENGTH)} (${trigger})`,
     ...verdictOfJob(job),
-    page: job.id === null ? pageOfEvent(event) : `jobs/${job.id}`,
+    page: pageOfJob(event, job),
     isOptional: job.id === null || position >= LIMITS.forgeJobStatuses,
   }));
+}
+
+function pageOfJob(event: RepositoryEvent, { id, kind }: ReportedJob): string {
+  if (id !== null && kind === 'script') return `jobs/${id}`;
+  // The page of a trigger job would not show the result of its child.
+  return event.stage.kind === 'started' ? `pipelines/${event.stage.pipeline}` : pageOfEvent(event);
 }
 
 /**

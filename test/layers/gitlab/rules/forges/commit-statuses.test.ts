@@ -145,9 +145,18 @@ describe('the status of a commit', () => {
     );
   });
 
+  it.each([
+    ['script', /^jobs\/j$/],
+    ['trigger', /^pipelines\//],
+  ] as const)('links a %s job to a page that shows its result', (kind, page) => {
+    const job = { id: 'j', kind, name: 'deploy', status: 'failed', allowFailure: false } as const;
+    expect(jobStatuses(ran(BRANCH, 'failed').event, [job])[0]?.page).toMatch(page);
+  });
+
   it('ends the status of a job that later jobs have pushed beyond the limit', () => {
     const jobs = Array.from({ length: 52 }, (_, n) => ({
       id: 'j',
+      kind: 'script' as const,
       name: `${n}`,
       status: 'success' as const,
       allowFailure: false,
@@ -169,7 +178,7 @@ describe('the status of a commit', () => {
   ])('of a job that has passed, after it has failed for %s', (_, earlier, state) => {
     const later = ran('refs/heads/other', 'success');
     const ofJob = (facts: EventFacts, name: string, status: 'failed' | 'success') =>
-      [facts, jobStatuses(facts.event, [{ id: 'j', name, status, allowFailure: false }])] as const;
+      [facts, jobStatuses(facts.event, [{ id: 'j', kind: 'script', name, status, allowFailure: false }])] as const;
     const statuses = new Map([ofJob(earlier, 'Test', 'failed'), ofJob(later, 'test', 'success')]);
     expect(joinJobStatuses([earlier, later], statuses)).toMatchObject([{ state }]);
   });
@@ -177,7 +186,9 @@ describe('the status of a commit', () => {
   it('stays a failure while the forge shows a failed job that no known pipeline has', () => {
     const facts = ran(BRANCH, 'success');
     const stateWith = (name: string) => {
-      const jobs = jobStatuses(facts.event, [{ id: 'j', name, status: 'success', allowFailure: false }]);
+      const jobs = jobStatuses(facts.event, [
+        { id: 'j', kind: 'script', name, status: 'success', allowFailure: false },
+      ]);
       const shown = [{ context: 'quorate / test (push)', state: 'failure', description: '' }];
       return missingStatuses([overallStatus([facts], LATER)!, ...jobs], shown, ['state'])[0];
     };
