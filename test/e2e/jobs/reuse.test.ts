@@ -646,6 +646,13 @@ describe('reuse', needs('sandboxes'), () => {
       await expectOneGone();
     });
 
+    it('fails although the script has removed the id of its job', async () => {
+      const { git, write, expectOneGone } = await afterFirstRun('*/*.sh');
+      write({ '.gitlab-ci.yml': configOf('*/*.sh').replace('quorate test', 'env -u QUORATE_JOB_ID quorate test') });
+      git('rm', '-r', 'b');
+      await expectOneGone();
+    });
+
     it('runs on a new branch, so that the next run there has a baseline', async () => {
       const { git, run, expectOneGone } = await afterFirstRun('*/*.sh');
       git('switch', '--create', 'topic');

@@ -15,7 +15,14 @@ type Inherited = Pick<JobSpec, 'queue' | 'priority' | 'isolation' | 'image' | 's
  */
 export async function findEnclosingJob({ jobs }: QuorateClient, env: NodeJS.ProcessEnv): Promise<JobView | null> {
   const id = env['QUORATE_JOB_ID'] ?? '';
-  if (!isJobId(id)) return null;
+  if (isJobId(id)) return await findJob(jobs, id);
+  // A script may pass on only the job's token. That must not hide a list of inputs, or that the job can be reused.
+  const [prefix, idInToken = ''] = (env['QUORATE_TOKEN'] ?? '').split('_');
+  const job = prefix === 'qjob' && isJobId(idInToken) ? await findJob(jobs, idInToken) : null;
+  return (job?.spec.reuse ?? job?.spec.inputs?.only) === undefined ? null : job;
+}
+
+async function findJob(jobs: QuorateClient['jobs'], id: string): Promise<JobView | null> {
   return await jobs.get(id).catch((error: unknown) => {
     if (error instanceof ApiError && (error.code === 'notFound' || error.code === 'forbidden')) return null;
     throw error;
