@@ -5,6 +5,7 @@ import { backoffMs } from '../../../src/base/backoff.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { isRefusal } from '../../../src/base/refusal.ts';
+import { deploymentOf } from '../../../src/jobs/debug-copy.ts';
 import { isFinal } from '../../../src/jobs/job.ts';
 import { CHILD_LABEL, type Pipeline } from '../rules/pipelines/pipeline.ts';
 import { type ChangeEvent, identify, isLive } from '../../../src/state/index.ts';
@@ -68,8 +69,10 @@ export class PipelineController {
       const { job, before } = change;
       const staysUnfinished =
         !isFinal(job) && before !== null && ['waiting', 'queued', 'assigned', 'running'].includes(before);
-      // A deployment that waits again may have to be withdrawn.
-      const matters = job.spec.labels?.[CHILD_LABEL] !== undefined || (job.past.length > 0 && !isLive(job));
+      // A deployment that waits again may have to be withdrawn, and one that starts may withdraw others.
+      const waitsAgain = job.past.length > 0 && !isLive(job);
+      const beginsToDeploy = job.state === 'running' && before !== 'running' && deploymentOf(job.spec) !== undefined;
+      const matters = job.spec.labels?.[CHILD_LABEL] !== undefined || waitsAgain || beginsToDeploy;
       if (job.plan.parent !== null || (staysUnfinished && !matters)) return;
     }
     this.#changedAt = index;

@@ -679,12 +679,54 @@ describe(
         }),
       });
       const promote = await repo.submittedJob(older, 'deploy > inner > promote');
-      const newer = repo.push('release', { '.gitlab-ci.yml': JSON.stringify({ deploy: { script: 'true', ...live } }) });
-      await repo.submittedJob(newer, 'deploy');
+      const newer = repo.push('release', {
+        '.gitlab-ci.yml': JSON.stringify({ deploy: { script: 'sleep 600', ...live } }),
+      });
+      const deploying = await repo.submittedJob(newer, 'deploy');
       await repo.client.jobs.cancel((await repo.submittedJob(older, ended)).id);
-      expect(await repo.verdictOf(newer)).toBe('success');
-      expect(await repo.client.jobs.get(promote.id)).toMatchObject({ state: 'cancelled', attempts: [] });
+      expect(await repo.client.jobs.wait(promote.id)).toMatchObject({ state: 'cancelled', attempts: [] });
+      expect(await repo.client.jobs.get(deploying.id)).toMatchObject({ state: 'running' });
+      await repo.client.jobs.cancel(deploying.id);
       if (ended === 'deploy') await repo.client.groups.cancel(promote.spec.group!);
+    });
+
+    it('goes back by the name of a trigger job whose child has had a retry', async () => {
+      const repo = await connectNew(cluster(), gitea, 'again', { check: CHECK });
+      const deploy = { trigger: { include: 'child.yml', strategy: 'depend' }, environment: 'production' };
+      const older = repo.push('release', {
+        '.gitlab-ci.yml': JSON.stringify({ deploy }),
+        'child.yml': JSON.stringify({ apply: { script: 'true' } }),
+      });
+      const { group } = (await repo.submittedJob(older, 'deploy > apply')).spec;
+      expect(await repo.verdictOf(older)).toBe('success');
+      expect((await repo.quorate(['pipeline', 'retry', 'deploy > apply', group!])).code).toBe(0);
+      expect(await repo.verdictOf(repo.push('release', { more: '' }))).toBe('success');
+      const rollback = await repo.quorate(['pipeline', 'retry', 'deploy', group!]);
+      expect(rollback.code, rollback.stdout).toBe(0);
+    });
+
+    it('cancels a waiting rollback if the step of a newer commit is played after it', async () => {
+      const repo = await connectNew(cluster(), gitea, 'undecided', { check: CHECK });
+      const blocking = repo.push('other', {
+        '.gitlab-ci.yml': JSON.stringify({ blocker: { script: 'sleep 600', resource_group: 'gate' } }),
+      });
+      const blocker = await repo.submittedJob(blocking, 'blocker');
+      const deploy = { trigger: { include: 'child.yml', strategy: 'depend' }, environment: 'production' };
+      const pushWith = async (apply: object) => {
+        const commit = repo.push('release', {
+          '.gitlab-ci.yml': JSON.stringify({ deploy }),
+          'child.yml': JSON.stringify({ check: CHECK, apply: { script: 'true', when: 'manual', ...apply } }),
+        });
+        expect(await repo.verdictOf(commit)).toBe('success');
+        return { commit, pipeline: (await repo.submittedJob(commit, 'deploy')).spec.group! };
+      };
+      const older = await pushWith({ resource_group: 'gate' });
+      const newer = await pushWith({});
+      expect((await repo.quorate(['pipeline', 'play', 'deploy > apply', older.pipeline, '--detach'])).code).toBe(0);
+      const rollback = await repo.submittedJob(older.commit, 'deploy > apply');
+      expect((await repo.quorate(['pipeline', 'play', 'deploy > apply', newer.pipeline])).code).toBe(0);
+      await repo.client.jobs.cancel(blocker.id);
+      expect(await repo.client.jobs.wait(rollback.id)).toMatchObject({ state: 'cancelled', attempts: [] });
     });
 
     it('gives the released group to the jobs below a further trigger job without a strategy', async () => {

@@ -29,7 +29,7 @@ interface OtherDeployment {
 
 interface Deployment {
   readonly environment: string;
-  /** The nearest trigger job above the job that deploys. */
+  /** The nearest trigger job above the job that deploys to the same environment. */
   readonly trigger: JobView | undefined;
   /** The resource groups that trigger jobs above the job hold. */
   readonly heldGroups: readonly string[];
@@ -43,15 +43,15 @@ export class DeploymentOrder {
   readonly #deployment: Deployment;
 
   /** Returns null for a job that needs no ordering. */
-  static of(run: StoredRun, job: Pick<PipelineJobState, 'planned' | 'path' | 'generation'>): DeploymentOrder | null {
-    const { planned, path } = job;
+  static of(run: StoredRun, { planned, path }: Pick<PipelineJobState, 'planned' | 'path'>): DeploymentOrder | null {
     if (run.record.event === undefined || (planned.environment?.action ?? 'start') !== 'start') return null;
     const triggers = triggersAbove(run, path);
-    const trigger = triggers.findLast(isDeployment);
-    const environment = planned.environment?.name ?? (trigger && deploymentOf(trigger.spec));
+    const deploying = triggers.filter(isDeployment);
+    const environment = planned.environment?.name ?? deploying.map(({ spec }) => deploymentOf(spec)).at(-1);
     if (environment === undefined) return null;
+    const trigger = deploying.findLast(({ spec }) => deploymentOf(spec) === shorten(environment));
     const heldGroups = triggers.filter(holdsGroupForChild).flatMap(({ spec }) => spec.resourceGroup ?? []);
-    return new DeploymentOrder(run, { environment, trigger, heldGroups, requestedAt: requestedAtOf(run, job) });
+    return new DeploymentOrder(run, { environment, trigger, heldGroups, requestedAt: requestedAtOf(run, path) });
   }
 
   private constructor(run: StoredRun, deployment: Deployment) {
@@ -77,6 +77,7 @@ export class DeploymentOrder {
       if (isNewer && !isFinalView(own) && canRunAfter(own, job)) return await this.#withdraw(own);
       if (isNewer || !canBePassed(job, own)) continue;
       const run = await olderRuns.getOrInsertComputed(pipeline, (id) => openIfStored(this.#run.client, id));
+      // Without the older run, nothing shows that its job is a rollback.
       if (run === null || this.#outdates(own, job, run)) await this.#withdraw(job);
     }
   }
@@ -88,9 +89,9 @@ export class DeploymentOrder {
     if (!order) return false;
     const { environment, heldGroups, requestedAt } = order.#deployment;
     if (shorten(environment) !== shorten(this.#deployment.environment) || yieldsTo(own, heldGroups)) return false;
-    // A rollback also undoes the later steps of a deployment that had begun.
+    // The later request wins. The steps of a deployment count as requested with its trigger job, or when they were played.
     const { submittedAt } = this.#deployment.trigger ?? own;
-    return requestedAt < Date.parse(submittedAt);
+    return requestedAt < Math.max(Date.parse(submittedAt), this.#deployment.requestedAt);
   }
 
   /** Cancels a job unless it has got a machine meanwhile. Half a deployment would be worse than an outdated one. */
@@ -162,10 +163,16 @@ async function openIfStored(client: QuorateClient, id: PipelineView['id']): Prom
  * Returns when a user has started a job or a trigger job above it by name, in milliseconds, or 0. This may be a rollback,
  * so it may follow the newer deployments that were submitted before then.
  */
-function requestedAtOf(run: StoredRun, { path, generation }: Pick<PipelineJobState, 'path' | 'generation'>): number {
-  // The name of a trigger job stands for the jobs of its child too, until one of these is retried again.
-  const plays = path.map((_, at) => run.decisions.played[hashJobPath(path.slice(0, at + 1))]);
-  return Math.max(...plays.map((play) => (play?.generation === generation ? (play.byNameAt ?? 0) : 0)));
+function requestedAtOf({ decisions }: StoredRun, path: readonly string[]): number {
+  let requestedAt = 0;
+  let generation = 0;
+  // The name of a trigger job stands for the jobs of its child too, until one of these is played or retried again.
+  for (const key of path.map((_, at) => hashJobPath(path.slice(0, at + 1)))) {
+    generation += decisions.retried[key] ?? 0;
+    const play = decisions.played[key];
+    if (play?.generation === generation) requestedAt = play.byNameAt ?? 0;
+  }
+  return requestedAt;
 }
 
 /** Whether a newer job leaves a step alone for now, for which these resource groups are held. */

@@ -101,7 +101,7 @@ export class JobStarter {
       // Nobody reads the warnings of a connected repository.
       const problem = record.event === undefined ? null : findProblemOfNames(job);
       if (problem !== null) throw new Rejection('invalidRequest', problem);
-      await DeploymentOrder.of(this.#run, { planned: job, path, generation })?.expectLatest();
+      await DeploymentOrder.of(this.#run, { planned: job, path })?.expectLatest();
       const named = new Map(pipeline.jobs.map((state) => [state.planned.name, state]));
       const foreign = job.kind === 'script' ? this.#fromOtherPipelines(job, Variables.ofJob(given, job)) : [];
       const dependencies = [...job.dependencies.flatMap((name) => named.get(name) ?? []), ...foreign];
