@@ -379,7 +379,7 @@ function checkLostTests(run: TestRun, results: RunResults, history: SuiteHistory
 function projectRequestOf(run: TestRun, signal: AbortSignal): ProjectFilesRequest {
   const { location, folder, framework, settings, dependencies } = run;
   const site = dependencies.client === null ? 'local' : 'cluster';
-  const jobSecrets = dependencies.env['QUORATE_JOB_ID'] ? run.secrets : undefined;
+  const jobSecrets = run.job !== null || dependencies.env['QUORATE_JOB_ID'] ? run.secrets : undefined;
   return {
     ...location,
     folder,

@@ -11,12 +11,12 @@ type Inherited = Pick<JobSpec, 'queue' | 'priority' | 'isolation' | 'image' | 's
 
 /**
  * Returns the job in which this process runs, or null if there is none, it belongs to another cluster, or the token
- * cannot see it.
+ * cannot see it. Without `QUORATE_JOB_ID`, it finds only a job that asks for reuse or lists its inputs.
  */
 export async function findEnclosingJob({ jobs }: QuorateClient, env: NodeJS.ProcessEnv): Promise<JobView | null> {
   const id = env['QUORATE_JOB_ID'] ?? '';
   if (isJobId(id)) return await findJob(jobs, id);
-  // A script may pass on only the job's token. That must not hide a list of inputs, or that the job can be reused.
+  // A script may pass on the job's token without its id. That must not hide a list of inputs, or that the job can be reused.
   const [prefix, idInToken = ''] = (env['QUORATE_TOKEN'] ?? '').split('_');
   const job = prefix === 'qjob' && isJobId(idInToken) ? await findJob(jobs, idInToken) : null;
   return (job?.spec.reuse ?? job?.spec.inputs?.only) === undefined ? null : job;

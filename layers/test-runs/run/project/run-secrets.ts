@@ -19,7 +19,7 @@ export class RunSecrets {
     this.add(
       words.map(([name = '', kind]) => (kind === 'file' ? readTextOrEmpty(env[name] ?? '') : (env[name] ?? ''))),
     );
-    if (env['QUORATE_JOB_ID']) this.add([env['QUORATE_TOKEN'] ?? '']);
+    if (job !== null || env['QUORATE_JOB_ID']) this.add([env['QUORATE_TOKEN'] ?? '']);
   }
 
   add(values: readonly string[]): void {
