@@ -51,12 +51,12 @@ export function isWithinReusableJob({ spec, belowReusableJob }: Job): boolean {
 
 /**
  * Returns why the result of a job that has a key cannot be reused, or null if it can be once the job has succeeded. A
- * success after a failure does not count, because the job's result depends on more than its key. Neither does one after
- * a user's retry, because the job may have used the children that it started under an earlier key.
+ * success after a failure does not count, because the job's result depends on more than its key. Neither does any
+ * other later attempt, because it sees its number, and may have used the children that an earlier one has started.
  */
 export function whyNotReusable(job: Job): 'tainted' | 'unsuccessful' | null {
-  const { past, reuse, revivals = 0 } = job;
-  if (revivals > 0 && past.length > (isFinal(job) ? 1 : 0)) return 'unsuccessful';
+  const { past, reuse } = job;
+  if (past.length > (isFinal(job) ? 1 : 0)) return 'unsuccessful';
   if (past.some(hasFailed)) return 'unsuccessful';
   if (reuse?.kind === 'miss' && reuse.miss.cause === 'fresh' && reuse.miss.earlier !== undefined) return 'unsuccessful';
   if (endedWithoutVerdict(job)) return 'unsuccessful';
@@ -76,7 +76,7 @@ export function tainted<Marked extends Job>(job: Marked): Marked {
  * without its result. A parent that cancels its own child has decided that by itself.
  */
 export function taintsParent(child: FinalJob, parent: JobId): boolean {
-  if (child.past.some((attempt) => hasFailed(attempt) || hasFlaw(attempt))) return true;
+  if (child.past.length > 1 || child.past.some((attempt) => hasFailed(attempt) || hasFlaw(attempt))) return true;
   if (child.state === 'succeeded') return false;
   // A cancelled attempt does not say whether it has had its services.
   const mayLackService = child.spec.services !== undefined && child.past.length > 0;

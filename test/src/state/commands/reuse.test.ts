@@ -180,6 +180,15 @@ describe('a job that asks for reuse', () => {
     expect(whyNotReusable(replica.job(1))).toBe('tainted');
   });
 
+  it('leaves no result from the attempt after a lost one, which sees another number', () => {
+    const { replica, miss } = waiting();
+    replica.system(miss, assign(1, 1), ended(1, 1, ending({ outcome: 'lost', exitCode: null })));
+    replica.at += 60_000;
+    replica.system(assign(1, 2), ended(1, 2));
+    expect(replica.job(1).state).toBe('succeeded');
+    expect(whyNotReusable(replica.job(1))).toBe('unsuccessful');
+  });
+
   it('leaves no result if a user has retried it after an attempt', () => {
     const { replica, miss } = waiting();
     replica.system(miss, assign(1, 1));
