@@ -3,6 +3,7 @@ import { attemptLimits } from '../../../src/jobs/attempt-limits.ts';
 import type { Isolation } from '../../../src/jobs/isolation.ts';
 import type { LiveJob } from '../../../src/jobs/job.ts';
 import { specWithRaisedMemory } from '../../../src/jobs/more-memory.ts';
+import { isWithinReusableJob } from '../../../src/jobs/reusable-job.ts';
 import { scheduleVariables } from '../../../src/jobs/schedule-variables.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
 import {
@@ -13,7 +14,7 @@ import {
   deviceRequests,
   GPU_KIND,
 } from '../../../src/resources/devices.ts';
-import type { Assignment } from '../../runner/index.ts';
+import { type Assignment, DEFAULT_PATH } from '../../runner/index.ts';
 import type { Assignments, Secrets } from '../control/control.ts';
 import { enclosureOf, type WantedIsolation } from '../machine/isolation-here.ts';
 import type { RunnerConfig } from '../machine/machine.ts';
@@ -80,9 +81,12 @@ function requestDevices(
  * Adds the variables of this machine to the spec. A job in an image gets none, because the variables describe the host
  * and not the image.
  */
-function addMachineVariables(machine: AssignmentSettings, { spec }: LiveJob, isolation: Isolation): JobSpec {
+function addMachineVariables(machine: AssignmentSettings, job: LiveJob, isolation: Isolation): JobSpec {
   const { variables, gpuVariables } = machine;
-  if (isolation === 'image' || (variables ?? gpuVariables) === undefined) return spec;
+  const { spec } = job;
+  // The system of a reusable result covers the PATH of this process. A runner process keeps that of an earlier start.
+  const path = isWithinReusableJob(job) ? { PATH: process.env['PATH'] ?? DEFAULT_PATH } : undefined;
+  if (isolation === 'image' || (variables ?? gpuVariables ?? path) === undefined) return spec;
   // A job may choose among the GPUs that it shares. A variable that names other GPUs is overridden.
   const forced = Object.entries(gpuVariables ?? {}).filter(
     ([name, ids]) => !spec.env?.[name]?.split(',').every((id) => id === '-1' || ids.split(',').includes(id)),
@@ -90,6 +94,7 @@ function addMachineVariables(machine: AssignmentSettings, { spec }: LiveJob, iso
   return {
     ...spec,
     env: {
+      ...path,
       ...(spec.baseEnv !== 'none' && variables),
       ...spec.env,
       ...(isolation === 'process' && Object.fromEntries(forced)),

@@ -1,8 +1,8 @@
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { needs } from '../../support/needs/needs.ts';
-import { TestCluster } from '../../support/nodes/cluster.ts';
+import { ON_WORKERS, TestCluster } from '../../support/nodes/cluster.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -32,3 +32,21 @@ it('gives a waiting job no result from before its machine was upgraded and resta
   // On a slow machine, the job may have ended before the stop.
   expect(await node.api.logs(id)).toBe(Date.parse(finalAt!) < upgradedAt ? 'old' : 'upgraded');
 });
+
+it.skipIf(ON_WORKERS)(
+  'runs a job with the PATH of its system, although the runner process is older',
+  needs('sandboxes'),
+  async () => {
+    const cluster = await TestCluster.start({ size: 1 });
+    onTestFinished(() => cluster.close());
+    await cluster.untilOffered('sandbox');
+    const node = cluster.node(0);
+    await node.killNode();
+    const path = `/usr/local/newer:${process.env['PATH']}`;
+    vi.stubEnv('PATH', path);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    await cluster.restart(node);
+    const client = await cluster.client(node);
+    expect((await client.jobs.run({ command: ['printenv', 'PATH'], reuse: {} })).stdout).toBe(`${path}\n`);
+  },
+);
