@@ -57,11 +57,14 @@ function withNeedsOf(parent: Job, { spec: { constraints, resources, isolation, i
     : tainted(parent);
 }
 
-/** Taints a job that can read a new one which it has not submitted, because that is its child or in one of its groups. */
+/**
+ * Taints a job that may use the result of a new one which its own token has not submitted, because that is its child, is
+ * awaited by it, or is in one of its groups.
+ */
 export function accountForStranger(changes: ChangeSet, { plan, submittedBy }: Job): void {
   const { jobs, groups } = changes.state;
   const creator = plan.group === null ? null : jobOfPrincipal(groups.get(plan.group)?.createdBy ?? '');
-  for (const id of [plan.parent, creator]) {
+  for (const id of [plan.parent, plan.awaitedBy ?? null, creator]) {
     const reader = id === null ? undefined : jobs.get(id);
     if (reader !== undefined && isWithinReusableJob(reader) && submittedBy !== jobPrincipalId(reader.id))
       taintWithAncestors(changes, reader);

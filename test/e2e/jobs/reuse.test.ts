@@ -686,17 +686,19 @@ describe('reuse', needs('sandboxes'), () => {
       expect(alone.code).not.toBe(0);
     });
 
-    it('requires the token of the job, without which the job would be reused', async () => {
+    it('runs again if its run uses another token', async () => {
       const { quorate, project, client } = await team();
       const admin = await cluster().client(...cluster().nodes);
       const grants = [{ projects: [project], scopes: [...ROLES.submitter] }];
       const { token } = await admin.tokens.create({ name: `${project}-other`, grants });
       await client.secrets.set({ project, name: 'OTHER' }, token);
       const config = configOf('a').replace('quorate test', 'QUORATE_TOKEN=$OTHER quorate test');
-      const { path } = await projectFolder({ '.gitlab-ci.yml': config, 'a/one.sh': '' });
-      const { code, stdout } = await quorate('pipeline', 'run', '-C', path, '--cpu', '0.1', '--secret', 'OTHER');
-      expect(stdout).toContain('--max-skipped requires the token of the job');
-      expect(code).toBe(1);
+      const { path, commit } = await projectFolder({ '.gitlab-ci.yml': config, 'a/one.sh': '' });
+      commit();
+      const run = () => quorate('pipeline', 'run', '-C', path, '--cpu', '0.1', '--secret', 'OTHER');
+      expect([(await run()).code, (await run()).code]).toEqual([0, 0]);
+      const { items } = await client.jobs.list({ project, name: 'tests' });
+      expect(items.map(({ reuse }) => reuse)).toMatchObject([{ cause: 'tainted' }, { cause: 'new' }]);
     });
 
     it('reuses a job whose run has no history', async () => {

@@ -1,9 +1,7 @@
-import { jobPrincipalId } from '../../../../src/access/auth.ts';
 import type { JobCapacityView, PlatformView } from '../../../../src/api/views/runner-view.ts';
 import { isFinalView, type JobView, type RunnerView } from '../../../../src/api/views/views.ts';
 import { sleep } from '../../../../src/async/sleep.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
-import type { JobId } from '../../../../src/base/ids.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { expandSizeUnit, parseDuration } from '../../../../src/base/units.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
@@ -16,7 +14,6 @@ import { untilRunning } from '../../../../src/client/until-running.ts';
 import { reservationJobSpec } from '../../../../node/platform/reservation-job/reservation-job.ts';
 import { describeEnd } from '../../../../node/client/job-exit.ts';
 import { nullOn } from '../../../../node/client/retry-request.ts';
-import { UsageError } from '../../../../node/client/usage-error.ts';
 import { awaitedByField } from '../../../../node/client/waiting-job.ts';
 import { awaitedGroup, watchWaits } from '../../../../node/client/watch-waits.ts';
 import { inheritedFrom } from '../project/enclosing-job.ts';
@@ -85,11 +82,8 @@ export async function openClusterSite(client: QuorateClient, request: SiteReques
   const opened = { begun: 0, attached: 0 };
   const willEnd = (): boolean => opened.attached > 0 && opened.attached === opened.begun && !signal.aborted;
   if (allowsReuse(request)) cleanup.defer(() => awaitEnd(client, group));
+  else if (request.job?.spec.reuse !== undefined) onEvent({ kind: 'notice', text: NOT_REUSED });
   cleanup.defer(() => endGroup(client, group, willEnd() ? 'leave' : 'cancel'));
-  if (request.job?.spec.reuse !== undefined && request.dependsOnHistory) {
-    await expectTokenOf(request.job, client, group);
-    onEvent({ kind: 'notice', text: NOT_REUSED });
-  }
   cleanup.use(
     watchWaits(client, awaitedGroup(client, group), { onNotice: (notice) => onEvent({ kind: 'waiting', notice }) }),
   );
@@ -181,15 +175,6 @@ async function createLeasedGroup({ groups }: QuorateClient, request: SiteRequest
     onEvent({ kind: 'notice', text: error.message });
   });
   return group.id;
-}
-
-/** Refuses a run whose workers would not be children of its job, because only those can keep that from being reused. */
-async function expectTokenOf(job: JobView, { groups }: QuorateClient, group: string): Promise<void> {
-  if ((await groups.get(group)).createdBy === jobPrincipalId(job.id as JobId)) return;
-  throw new UsageError(
-    'in a job that asks for reuse, --max-skipped requires the token of the job',
-    'leave QUORATE_TOKEN as it is, or add --no-history',
-  );
 }
 
 /**

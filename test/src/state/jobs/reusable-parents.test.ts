@@ -203,6 +203,12 @@ it.each([
   expect(whyNotReusable(replica.job(1))).toBe(expected);
 });
 
+it('a job that waits for one of another token is tainted', () => {
+  const { replica } = family({}, {});
+  expect(replica.local(submit(3, { spec: { awaitedBy: jobId(1), ...TEST_JOB } }))).toMatchObject([{ ok: true }]);
+  expect(whyNotReusable(replica.job(1))).toBe('tainted');
+});
+
 it('a grandchild taints a job', () => {
   const { replica, submitChild } = family({}, {});
   submitChild(2, {});
