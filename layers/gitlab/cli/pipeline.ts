@@ -151,7 +151,14 @@ export const pipeline: Action<typeof PIPELINE> = {
     const { status } = await client.pipelines.get(found);
     return { value: { pipeline: { id: found, status } }, text: `pipeline ${found}: ${status}` };
   },
-  settings: (context, _, options) => atLevel3('pipeline settings', changeSettings(context, options)),
+  settings(context, _, options) {
+    const changed = changeSettings(context, options);
+    // For the settings of later levels, the cluster's own message names the right one.
+    const { allowHost, unsetHost, protectedBy, notify, unsetNotify } = options;
+    return (allowHost ?? unsetHost ?? protectedBy ?? notify ?? unsetNotify)
+      ? changed
+      : atLevel3('pipeline settings', changed);
+  },
 };
 
 /**
