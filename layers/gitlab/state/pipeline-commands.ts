@@ -27,6 +27,7 @@ import {
   GROUP_LABELS,
   isFinished,
   OWN_SECRET,
+  type Pipeline,
   type PipelineSubject,
   wokenPipeline,
 } from '../rules/pipelines/pipeline.ts';
@@ -49,7 +50,7 @@ import {
 } from '../../../src/state/layer.ts';
 import { type Caller, type ChangeSet, type ClusterState, type CommandResult, mayIn } from '../../../src/state/index.ts';
 import { notePipelineResult } from './alerts.ts';
-import { putEvent } from './repository-events.ts';
+import { isDisconnected, putEvent, withdrawTrustIfDisconnected } from './repository-events.ts';
 import { findPipelineOrigin } from './pipeline-origin.ts';
 import {
   assignNumber,
@@ -214,15 +215,15 @@ export const notePipeline = defineLogCommand({
     if (!isCurrent || (status !== 'running' && asOf < group.index))
       return refuse('conflict', 'the pipeline has changed since this summary was computed');
     const counted = { ...pipeline, counts, ...(allowedFailures !== undefined && { allowedFailures }), asOf };
-    if (isEstimate) {
-      putPipeline(changes, counted);
-      return DONE;
+    if (isEstimate) putPipeline(changes, counted);
+    else {
+      const hasEnded = isFinished({ status });
+      const next = { ...counted, status, problem, finishedAt: hasEnded ? now.at : null };
+      putPipeline(changes, next);
+      notePipelineResult(changes, next);
+      if (hasEnded && (counts.manual ?? 0) === 0 && group.state === 'open') changes.putGroup(closeGroup(group, now));
     }
-    const hasEnded = isFinished({ status });
-    const next = { ...counted, status, problem, finishedAt: hasEnded ? now.at : null };
-    putPipeline(changes, next);
-    notePipelineResult(changes, next);
-    if (hasEnded && (counts.manual ?? 0) === 0 && group.state === 'open') changes.putGroup(closeGroup(group, now));
+    if (status !== 'running') withdrawTrustIfDisconnected(changes, pipeline);
     return DONE;
   },
 });
@@ -283,7 +284,7 @@ export const resumePipeline = defineLogCommand({
     const runs = ifEnded === 'reopen' || decisions !== undefined || known?.status === 'running';
     const refusal =
       refuseDecisions(state, command) ??
-      (ifEnded === 'reopen' ? refuseReopening(state, id) : null) ??
+      (ifEnded === 'reopen' ? (refuseDisconnected(state, known) ?? refuseReopening(state, id)) : null) ??
       (runs ? refuseWaking(state, id) : null) ??
       (known === undefined ? adoptGroup(changes, command, caller, owner) : null);
     if (refusal !== null) return refusal;
@@ -304,6 +305,13 @@ export type ResumePipelineCommand = CommandOf<typeof resumePipeline>;
 function auditedAction({ decisions, ifEnded }: ResumePipelineCommand): string {
   if (decisions === undefined) return 'resumePipeline';
   return ifEnded === 'reopen' ? 'retryPipeline' : 'playPipeline';
+}
+
+/** Refuses to change a result that the forge shows, once the cluster can no longer change its status. */
+function refuseDisconnected(state: ClusterState, pipeline: Pipeline | undefined): Refusal | null {
+  if (pipeline === undefined || !isDisconnected(state, pipeline)) return null;
+  const problem = 'the pipeline is from before its repository was disconnected, so its status would not change';
+  return refuse('wrongState', `${problem}; push again, or use "quorate repo run"`);
 }
 
 function refuseDecisions({ groups }: ClusterState, { id, ifEnded, decisions }: ResumePipelineCommand): Refusal | null {

@@ -117,6 +117,17 @@ export function withdrawTrust(changes: ChangeSet, group: Group): void {
   }
 }
 
+/** Whether a pipeline is of a connection that has ended. Otherwise its event stays for as long as it does. */
+export function isDisconnected(state: ClusterState, { event }: Pick<Pipeline, 'event'>): boolean {
+  return event !== undefined && !state.of(GitlabTables).repositoryEvents.has(event);
+}
+
+/** Ends the protection of a pipeline that a disconnection has spared while it ran. Nobody watches its ref any more. */
+export function withdrawTrustIfDisconnected(changes: ChangeSet, pipeline: Pick<Pipeline, 'id' | 'event'>): void {
+  const group = changes.state.groups.get(pipeline.id);
+  if (group?.trust === 'protected' && isDisconnected(changes.state, pipeline)) withdrawTrust(changes, group);
+}
+
 export function findEvent(state: ClusterState, id: string): RepositoryEvent | Refusal {
   return state.of(GitlabTables).repositoryEvents.get(id) ?? refuse('notFound', `no event has the id ${id}`);
 }

@@ -427,6 +427,17 @@ describe(
       expect(played.stdout + played.stderr).toContain('has begun or waits to deploy to live');
     });
 
+    it('is not retried after a new connection, which could not change its status', async () => {
+      const repo = await connectNew(cluster(), gitea, 'reconnected', { check: CHECK });
+      const commit = repo.push('change', { other: '' });
+      expect(await repo.verdictOf(commit)).toBe('success');
+      const { group } = (await repo.submittedJob(commit, 'check')).spec;
+      await repo.quorate(['repo', 'disconnect', repo.name, '--force']);
+      await repo.connect(await gitea.createToken('reconnected-again'));
+      const retried = await repo.quorate(['pipeline', 'retry', 'check', group!]);
+      expect(retried.stderr).toContain('from before its repository was disconnected');
+    });
+
     it('plans a child with the present variables, and the private ones of its trigger job', async () => {
       const variables = { TO: '$HOST', URL: 'db://$DB', BUCKET: '$BUCKET/docs' };
       const trigger = { include: 'child.yml', strategy: 'depend' };
@@ -876,6 +887,21 @@ describe(
       expect((await repo.quorate(['pipeline', 'retry', id])).stdout).toContain('only for the protected refs');
       await repo.client.pipelines.changeSettings({ project: 'demoted', removeVariables: [{ key: 'KEY' }] });
       expect((await repo.quorate(['pipeline', 'retry', id])).stdout).toContain('has lost its protection');
+    });
+
+    it('loses its protection once it has stopped, if it ran during a disconnection', async () => {
+      const repo = await connectNew(cluster(), gitea, 'unwatched', { check: CHECK });
+      await gitea.ask(`POST /repos/${repo.name}/branch_protections`, { rule_name: 'main', enable_push: true });
+      const config = {
+        slow: { script: 'sleep 600', allow_failure: true },
+        deploy: { script: 'true', when: 'manual' },
+      };
+      const slow = await repo.submittedJob(repo.push('main', { '.gitlab-ci.yml': JSON.stringify(config) }), 'slow');
+      const id = slow.spec.group!;
+      await repo.quorate(['repo', 'disconnect', repo.name, '--force']);
+      await repo.client.jobs.cancel(slow.id);
+      await waitUntil('the pipeline', async () => (await repo.client.pipelines.get(id)).status !== 'running' || null);
+      expect((await repo.quorate(['pipeline', 'play', 'deploy', id])).stdout).toContain('has lost its protection');
     });
 
     it('is compared with the commit that its force push has removed', async () => {
