@@ -116,9 +116,14 @@ export const connectRepository = defineLogCommand({
   },
 });
 
-/** Gives a new owner the unfinished pipelines of a repository, and repeats the events that have failed for lack of one. */
-function takeOverWork(changes: ChangeSet, { id, owner: earlier }: Repository, owner: Principal): void {
+/**
+ * Gives a new owner the unfinished pipelines of a repository. Repeats the events that have failed for lack of an owner,
+ * and those that are being prepared with the earlier token, which may be revoked next.
+ */
+function takeOverWork(changes: ChangeSet, repository: Repository, owner: Principal): void {
+  const { id, owner: earlier } = repository;
   if (owner.token === earlier.token) return;
+  prepareAgain(changes, repository, owner, 'all');
   const { repositoryEvents, pipelines } = changes.state.of(GitlabTables);
   for (const event of repositoryEvents.by.repository.of(id).from().toArray()) {
     const { stage } = event;
