@@ -36,7 +36,7 @@ function describeMiss({ cause = 'new', job, changes = [], hasMoreChanges, detail
     tooOld: `the equal job ${job} is older than its maxAge`,
     unsuccessful: `the equal job ${job} did not succeed at once`,
     replaced: `another equal job has failed or has replaced the result of job ${job}`,
-    tainted: `the equal job ${job} had a problem on its machine, a user's connection, a test run with --max-skipped or children other than test jobs within its key, or its secrets, inputs, limits or machine changed while it ran`,
+    tainted: `the equal job ${job} had a problem on its machine, a user's connection, a test run with --max-skipped or another token, or children other than test jobs that passed at once within its key, or its secrets, inputs, limits or machine changed while it ran`,
     evicted: `the outputs or the log of the equal job ${job} are gone`,
     otherSystem: `no machine has the system on which the equal job ${job} ran`,
     otherLimits: `the token of the equal job ${job} had other limits`,
