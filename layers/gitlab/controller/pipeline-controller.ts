@@ -70,7 +70,7 @@ export class PipelineController {
       const staysUnfinished =
         !isFinal(job) && before !== null && ['waiting', 'queued', 'assigned', 'running'].includes(before);
       // A deployment that waits again may have to be withdrawn, and one that starts may withdraw others.
-      const waitsAgain = job.past.length > 0 && !isLive(job);
+      const waitsAgain = !isLive(job) && (job.past.length > 0 || before === 'assigned');
       const beginsToDeploy = job.state === 'running' && before !== 'running' && deploymentOf(job.spec) !== undefined;
       const matters = job.spec.labels?.[CHILD_LABEL] !== undefined || waitsAgain || beginsToDeploy;
       if (job.plan.parent !== null || (staysUnfinished && !matters)) return;

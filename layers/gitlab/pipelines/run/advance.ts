@@ -78,8 +78,8 @@ async function withdrawOvertakenDeployments(run: StoredRun, state: PipelineState
   const due = allJobs(state).flatMap((job) => {
     const { view } = job;
     if (view === null || (isFinalView(view) && !hasStarted(view))) return [];
-    const endedAttempts = view.attempts.filter(({ endedAt }) => endedAt !== null).length;
-    const key = `${view.id} ${endedAttempts} ${view.state === 'running' || isFinalView(view)}`;
+    const hasBegun = view.state === 'running' || isFinalView(view);
+    const key = hasBegun ? `${view.id} started ${view.attempts.length}` : `${view.id} waits ${view.index}`;
     const order = checked.has(key) ? null : DeploymentOrder.of(run, job);
     checked.add(key);
     return order === null ? [] : [{ order, view }];

@@ -125,11 +125,21 @@ export class DeploymentOrder {
       if (commit === own.commit || (!isNewer && status !== 'running')) continue;
       const jobs = await Array.fromAsync(client.jobs.all({ group: id, label }));
       const canInterfere = (job: JobView): boolean => !isFinalView(job) && !(isNewer && yieldsTo(job, heldGroups));
-      const deployments = jobs.filter((job) => isDeployment(job) && (hasStarted(job) || canInterfere(job)));
-      const steps = isNewer ? [] : jobs.filter(isStep);
+      const active = jobs.filter((job) => hasStarted(job) || canInterfere(job));
+      const deployments = active.filter(isDeployment);
+      const steps = isNewer ? await this.#requestedLater(id, active.filter(isStep)) : jobs.filter(isStep);
       found.push(...[...deployments, ...steps].map((job) => ({ isNewer, pipeline: id, commit, job })));
     }
     return found.filter(({ isNewer, job }) => !isNewer || Date.parse(job.submittedAt) > requestedAt);
+  }
+
+  /** Returns those steps of another pipeline that a user has played or retried after this rollback. */
+  async #requestedLater(pipeline: PipelineView['id'], steps: readonly JobView[]): Promise<readonly JobView[]> {
+    const { requestedAt } = this.#deployment;
+    const run = requestedAt > 0 && steps.length > 0 ? await openIfStored(this.#run.client, pipeline) : null;
+    if (run === null) return [];
+    const later = allJobs(run.state()).filter(({ path }) => requestedAtOf(run, path) > requestedAt);
+    return steps.filter(({ id }) => later.some(({ view }) => view?.id === id));
   }
 
   async *#pipelinesOfRef(own: PipelineView): AsyncGenerator<PipelineView, void> {
