@@ -27,7 +27,6 @@ import {
   GROUP_LABELS,
   isFinished,
   OWN_SECRET,
-  type Pipeline,
   type PipelineSubject,
   wokenPipeline,
 } from '../rules/pipelines/pipeline.ts';
@@ -50,7 +49,7 @@ import {
 } from '../../../src/state/layer.ts';
 import { type Caller, type ChangeSet, type ClusterState, type CommandResult, mayIn } from '../../../src/state/index.ts';
 import { notePipelineResult } from './alerts.ts';
-import { isDisconnected, putEvent, withdrawTrustIfDisconnected } from './repository-events.ts';
+import { putEvent, withdrawTrustIfDisconnected } from './repository-events.ts';
 import { findPipelineOrigin } from './pipeline-origin.ts';
 import {
   assignNumber,
@@ -58,6 +57,7 @@ import {
   linkToStarter,
   NOT_STARTED,
   putPipeline,
+  refuseDisconnected,
   refuseReopening,
   refuseWaking,
   removePipeline,
@@ -284,7 +284,8 @@ export const resumePipeline = defineLogCommand({
     const runs = ifEnded === 'reopen' || decisions !== undefined || known?.status === 'running';
     const refusal =
       refuseDecisions(state, command) ??
-      (ifEnded === 'reopen' ? (refuseDisconnected(state, known) ?? refuseReopening(state, id)) : null) ??
+      (decisions === undefined ? null : refuseDisconnected(state, id)) ??
+      (ifEnded === 'reopen' ? refuseReopening(state, id) : null) ??
       (runs ? refuseWaking(state, id) : null) ??
       (known === undefined ? adoptGroup(changes, command, caller, owner) : null);
     if (refusal !== null) return refusal;
@@ -305,13 +306,6 @@ export type ResumePipelineCommand = CommandOf<typeof resumePipeline>;
 function auditedAction({ decisions, ifEnded }: ResumePipelineCommand): string {
   if (decisions === undefined) return 'resumePipeline';
   return ifEnded === 'reopen' ? 'retryPipeline' : 'playPipeline';
-}
-
-/** Refuses to change a result that the forge shows, once the cluster can no longer change its status. */
-function refuseDisconnected(state: ClusterState, pipeline: Pipeline | undefined): Refusal | null {
-  if (pipeline === undefined || !isDisconnected(state, pipeline)) return null;
-  const problem = 'the pipeline is from before its repository was disconnected, so its status would not change';
-  return refuse('wrongState', `${problem}; push again, or use "quorate repo run"`);
 }
 
 function refuseDecisions({ groups }: ClusterState, { id, ifEnded, decisions }: ResumePipelineCommand): Refusal | null {

@@ -11,7 +11,7 @@ import { followUpKey, hasSparedMembers, type PreparedChange, refuseOverShare } f
 import { type Lineage, type Pipeline, wokenPipeline } from '../rules/pipelines/pipeline.ts';
 import { type Caller, type ChangeSet, type ClusterState, limitOf, mayIn } from '../../../src/state/index.ts';
 import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
-import { removeEventOf, reportAgain } from './repository-events.ts';
+import { isDisconnected, removeEventOf, reportAgain } from './repository-events.ts';
 import { comparePipelines, GitlabTables } from './tables.ts';
 
 /** A pipeline and its group, which are created and removed together. */
@@ -55,9 +55,18 @@ export function assignNumber(changes: ChangeSet, project: string): Pick<Pipeline
   return { number };
 }
 
-/** Refuses to reopen a pipeline while its jobs are being cancelled, because reopening would stop the cancellation. */
+/** Refuses to change a result that a forge shows, once the cluster can no longer change its status. */
+export function refuseDisconnected(state: ClusterState, id: GroupId): Refusal | null {
+  const pipeline = state.of(GitlabTables).pipelines.get(id);
+  if (pipeline === undefined || !isDisconnected(state, pipeline)) return null;
+  const problem = 'the pipeline is from before its repository was disconnected, so its status would not change';
+  return refuse('wrongState', `${problem}; once that is connected, push again or revert to this commit`);
+}
+
+/** Refuses to reopen a disconnected pipeline, or one whose jobs are being cancelled, which would stop that. */
 export function refuseReopening(state: ClusterState, id: GroupId): Refusal | null {
-  if (!state.followUps.has(followUpKey('members', id)) && !hasSparedMembers(state, id)) return null;
+  const isCancelling = state.followUps.has(followUpKey('members', id)) || hasSparedMembers(state, id);
+  if (!isCancelling) return refuseDisconnected(state, id);
   return refuse('wrongState', 'the jobs of the pipeline are still being cancelled; try again');
 }
 

@@ -407,13 +407,15 @@ describe(
     });
 
     it('is not deployed over a newer one after its forge has moved', async () => {
-      const gate = { script: 'true', rules: [{ exists: ['held'], when: 'manual' }], allow_failure: false };
+      const gate = { script: 'true', resource_group: 'gate', rules: [{ exists: ['held'] }] };
       const deploy = { stage: 'deploy', environment: 'live', script: 'true' };
       const repo = await connectNew(cluster(), gitea, 'moving', { gate, deploy });
-      const older = repo.push('main', { held: '' });
-      const isBlocked = async () =>
-        (await repo.client.pipelines.list({ commit: older, status: 'manual' })).items[0] ?? null;
-      const { id } = await waitUntil('the older pipeline', isBlocked, { timeoutMs: 120_000 });
+      const blocking = repo.push('other', {
+        '.gitlab-ci.yml': JSON.stringify({ blocker: { script: 'sleep 600', resource_group: 'gate' } }),
+      });
+      const blocker = await repo.submittedJob(blocking, 'blocker');
+      const older = repo.push('main', { '.gitlab-ci.yml': JSON.stringify({ gate, deploy }), held: '' });
+      const { group } = (await repo.submittedJob(older, 'gate')).spec;
       expect((await repo.quorate(['repo', 'disconnect', repo.name, '--force'])).code).toBe(0);
       const admin = await cluster().client(...cluster().nodes);
       await admin.pipelines.changeSettings({ project: 'moving', allowHosts: ['localhost'] });
@@ -423,19 +425,26 @@ describe(
       expect(connected.code, connected.stderr).toBe(0);
       repo.copy.git('rm', 'held');
       expect(await repo.verdictOf(repo.push('main', {}))).toBe('success');
-      const played = await repo.quorate(['pipeline', 'play', 'gate', id]);
-      expect(played.stdout + played.stderr).toContain('has begun or waits to deploy to live');
+      await repo.client.jobs.cancel(blocker.id);
+      const hasEnded = async () => (await repo.client.pipelines.get(group!)).status !== 'running' || null;
+      await waitUntil('the end of the older pipeline', hasEnded, { timeoutMs: 120_000 });
+      expect(await repo.logOf(older)).toContain('has begun or waits to deploy to live');
     });
 
-    it('is not retried after a new connection, which could not change its status', async () => {
-      const repo = await connectNew(cluster(), gitea, 'reconnected', { check: CHECK });
+    it('is not played or retried after a new connection, which could not change its status', async () => {
+      const jobs = { check: CHECK, flaky: { script: 'false' }, optional: { script: 'true', when: 'manual' } };
+      const repo = await connectNew(cluster(), gitea, 'reconnected', jobs);
       const commit = repo.push('change', { other: '' });
-      expect(await repo.verdictOf(commit)).toBe('success');
-      const { group } = (await repo.submittedJob(commit, 'check')).spec;
+      expect(await repo.verdictOf(commit)).toBe('failure');
+      const { id, spec } = await repo.submittedJob(commit, 'flaky');
       await repo.quorate(['repo', 'disconnect', repo.name, '--force']);
       await repo.connect(await gitea.createToken('reconnected-again'));
-      const retried = await repo.quorate(['pipeline', 'retry', 'check', group!]);
-      expect(retried.stderr).toContain('from before its repository was disconnected');
+      for (const command of [
+        ['pipeline', 'retry', 'check', spec.group!],
+        ['pipeline', 'play', 'optional', spec.group!],
+        ['job', 'retry', id],
+      ])
+        expect((await repo.quorate(command)).stderr).toContain('from before its repository was disconnected');
     });
 
     it('plans a child with the present variables, and the private ones of its trigger job', async () => {
@@ -690,9 +699,12 @@ describe(
         }),
       });
       const promote = await repo.submittedJob(older, 'deploy > inner > promote');
+      // The pipeline checks its deployment before it submits a job that had to wait for another one.
+      const barrier = { first: { script: 'true' }, second: { script: 'true', needs: ['first'] } };
       const newer = repo.push('release', {
-        '.gitlab-ci.yml': JSON.stringify({ deploy: { script: 'sleep 600', ...live } }),
+        '.gitlab-ci.yml': JSON.stringify({ deploy: { script: 'sleep 600', ...live }, ...barrier }),
       });
+      await repo.submittedJob(newer, 'second');
       const deploying = await repo.submittedJob(newer, 'deploy');
       await repo.client.jobs.cancel((await repo.submittedJob(older, ended)).id);
       expect(await repo.client.jobs.wait(promote.id)).toMatchObject({ state: 'cancelled', attempts: [] });
@@ -738,6 +750,31 @@ describe(
       expect((await repo.quorate(['pipeline', 'play', 'deploy > apply', newer.pipeline])).code).toBe(0);
       await repo.client.jobs.cancel(blocker.id);
       expect(await repo.client.jobs.wait(rollback.id)).toMatchObject({ state: 'cancelled', attempts: [] });
+    });
+
+    it('fails the next step of a rollback if the step of a newer commit was played after it', async () => {
+      const repo = await connectNew(cluster(), gitea, 'reconsidered', { check: CHECK });
+      const deploy = { trigger: { include: 'child.yml', strategy: 'depend' }, environment: 'production' };
+      const pushChild = async (child: object) => {
+        const files = { '.gitlab-ci.yml': JSON.stringify({ deploy }), 'child.yml': JSON.stringify(child) };
+        const commit = repo.push('release', files);
+        expect(await repo.verdictOf(commit)).toBe('success');
+        return { commit, pipeline: (await repo.submittedJob(commit, 'deploy')).spec.group! };
+      };
+      // The job `hold` has its own environment, so no deployment cancels it while it waits.
+      const hold = { script: 'true', resource_group: 'gate', environment: 'elsewhere' };
+      const older = await pushChild({ hold, apply: { stage: 'deploy', script: 'true' } });
+      const newer = await pushChild({ check: CHECK, apply: { script: 'true', when: 'manual' } });
+      const blocking = repo.push('other', {
+        '.gitlab-ci.yml': JSON.stringify({ blocker: { script: 'sleep 600', resource_group: 'gate' } }),
+      });
+      const blocker = await repo.submittedJob(blocking, 'blocker');
+      expect((await repo.quorate(['pipeline', 'retry', 'deploy', older.pipeline, '--detach'])).code).toBe(0);
+      expect((await repo.quorate(['pipeline', 'play', 'deploy > apply', newer.pipeline])).code).toBe(0);
+      await repo.client.jobs.cancel(blocker.id);
+      const hasEnded = async () => (await repo.client.pipelines.get(older.pipeline)).status !== 'running' || null;
+      await waitUntil('the end of the rollback', hasEnded, { timeoutMs: 120_000 });
+      expect(await repo.logOf(older.commit)).toContain('has begun or waits to deploy to production');
     });
 
     it('gives the released group to the jobs below a further trigger job without a strategy', async () => {
@@ -887,21 +924,6 @@ describe(
       expect((await repo.quorate(['pipeline', 'retry', id])).stdout).toContain('only for the protected refs');
       await repo.client.pipelines.changeSettings({ project: 'demoted', removeVariables: [{ key: 'KEY' }] });
       expect((await repo.quorate(['pipeline', 'retry', id])).stdout).toContain('has lost its protection');
-    });
-
-    it('loses its protection once it has stopped, if it ran during a disconnection', async () => {
-      const repo = await connectNew(cluster(), gitea, 'unwatched', { check: CHECK });
-      await gitea.ask(`POST /repos/${repo.name}/branch_protections`, { rule_name: 'main', enable_push: true });
-      const config = {
-        slow: { script: 'sleep 600', allow_failure: true },
-        deploy: { script: 'true', when: 'manual' },
-      };
-      const slow = await repo.submittedJob(repo.push('main', { '.gitlab-ci.yml': JSON.stringify(config) }), 'slow');
-      const id = slow.spec.group!;
-      await repo.quorate(['repo', 'disconnect', repo.name, '--force']);
-      await repo.client.jobs.cancel(slow.id);
-      await waitUntil('the pipeline', async () => (await repo.client.pipelines.get(id)).status !== 'running' || null);
-      expect((await repo.quorate(['pipeline', 'play', 'deploy', id])).stdout).toContain('has lost its protection');
     });
 
     it('is compared with the commit that its force push has removed', async () => {

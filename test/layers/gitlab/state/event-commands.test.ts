@@ -1,7 +1,9 @@
 import { expect, it } from 'vitest';
 import { hasStatus } from '../../../../layers/gitlab/rules/forges/repository-event.ts';
 import { GitlabTables } from '../../../../layers/gitlab/state/tables.ts';
-import { jobId, setProject, submit, TestReplica } from '../../../src/builders.ts';
+import { ROLES } from '../../../../src/access/grants.ts';
+import { bearer, createToken, jobId, setProject, submit, TestReplica } from '../../../src/builders.ts';
+import { createPipeline, notePipeline, pipelineOf } from '../../../src/pipeline-builders.ts';
 import { commitId, connectRepository, REPOSITORY_COMMANDS } from '../../../src/repository-builders.ts';
 
 function connected() {
@@ -125,6 +127,15 @@ it.each([
   expect(repositoryEvents.get('e1')?.stage.kind).toBe('received');
 });
 
+it('prepares an event again for a new owner, because the earlier token may be revoked', () => {
+  const { replica, repositoryEvents } = connected();
+  replica.system(REPOSITORY_COMMANDS.receiveRepositoryEvent);
+  prepare(replica);
+  replica.local(createToken('next', ROLES.admin));
+  expect(replica.propose(bearer('next'), [connectRepository('app')])).toMatchObject([{ ok: true }]);
+  expect(repositoryEvents.get('e1')?.stage.kind).toBe('received');
+});
+
 it('keeps a push pending until its project has room for a job', () => {
   const { replica, repositoryEvents } = connected();
   replica.local(setProject('default', { limits: { queued: 1 } }));
@@ -137,4 +148,17 @@ it('keeps a push pending until its project has room for a job', () => {
   replica.local(setProject('default', { limits: { queued: 2 } }));
   prepare(replica);
   expect(repositoryEvents.get('e1')?.stage.kind).toBe('preparing');
+});
+
+it('ends the protection of a pipeline that a disconnection has spared, once it has stopped', () => {
+  const { replica } = connected();
+  const { groups } = replica.state;
+  replica.local(createPipeline(1));
+  const pipeline = pipelineOf(replica, 1);
+  replica.state.of(GitlabTables).pipelines.set(pipeline.id, { ...pipeline, event: 'removed' });
+  groups.set(pipeline.id, { ...groups.get(pipeline.id)!, trust: 'protected' });
+  replica.system(notePipeline(replica, 1, { status: 'running' }));
+  expect(groups.get(pipeline.id)?.trust).toBe('protected');
+  replica.system(notePipeline(replica, 1, { status: 'manual' }));
+  expect(groups.get(pipeline.id)?.trust).toBe('unprotected');
 });
