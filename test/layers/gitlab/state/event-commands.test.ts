@@ -131,7 +131,7 @@ it('prepares an event again for a new owner, because the earlier token may be re
   const { replica, repositoryEvents } = connected();
   replica.system(REPOSITORY_COMMANDS.receiveRepositoryEvent);
   prepare(replica);
-  replica.local(createToken('next', ROLES.admin));
+  replica.local(createToken('next', ROLES.maintainer));
   expect(replica.propose(bearer('next'), [connectRepository('app')])).toMatchObject([{ ok: true }]);
   expect(repositoryEvents.get('e1')?.stage.kind).toBe('received');
 });
