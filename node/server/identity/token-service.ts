@@ -63,6 +63,11 @@ export function formatToken(token: Pick<NewToken, 'id' | 'secret'>): string {
   return `qt_${token.id}_${token.secret}`;
 }
 
+/** Whether a text seems to contain a token of this cluster. Only the token's id is compared. */
+export function mentionsToken({ tokens }: Pick<ClusterState, 'tokens'>, text: string): boolean {
+  return text.matchAll(/qt_([0-9a-f]{16})_[\w-]{43}/g).some(([, id = '']) => tokens.has(id as TokenId));
+}
+
 /** The prefix by which gitlab-runner recognises a token that needs no registration token. */
 const RUNNER_TOKEN_START = 'glrt-';
 

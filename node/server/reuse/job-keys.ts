@@ -12,6 +12,7 @@ import type { ReuseContent } from '../../blobs/index.ts';
 import { VERSION } from '../../platform/version.ts';
 import { fullImageName, type ImageNames, imagesWantedBy } from '../../worker/index.ts';
 import type { MirroredImages } from '../blobs/mirrored-images.ts';
+import { mentionsToken } from '../identity/token-service.ts';
 import { revealSecret, type SecretSealer } from '../secrets/sealer.ts';
 
 export interface JobKeysDependencies {
@@ -25,6 +26,7 @@ export interface JobKeysDependencies {
 
 const LOST_PROTECTION =
   'it works for a job of a protected ref, but is not protected: its pipeline has another ref or local changes, or a job lacks `access: project`';
+const OTHER_TOKEN = 'it gets a token of this cluster besides its own, which reaches jobs and files outside of its key';
 
 /** Computes the keys of jobs whose dependencies have ended. */
 export class JobKeys {
@@ -50,6 +52,8 @@ export class JobKeys {
     const secrets = Object.fromEntries(
       secretsOf(spec).map(({ name }) => [name, this.#fingerprint(plan.project, name)]),
     );
+    const visible = [JSON.stringify(spec), ...(spec.secrets ?? []).map((name) => this.#reveal(plan.project, name))];
+    if (visible.some((text) => mentionsToken(state, text))) throw new Rejection('notSupported', OTHER_TOKEN);
     const memoryRule = memoryRuleOf(state, plan.queue);
     const [outputs, images] = await Promise.all([
       Promise.all((spec.inputs?.outputsOf ?? []).map(({ job: id, path }) => this.#outputsOf(id, path))),
@@ -60,10 +64,14 @@ export class JobKeys {
   }
 
   #fingerprint(project: string, name: string): string {
+    return this.#dependencies.sealer.fingerprint({ project, name }, this.#reveal(project, name));
+  }
+
+  #reveal(project: string, name: string): string {
     const { replica, sealer } = this.#dependencies;
     const revealed = revealSecret({ state: replica.state, sealer }, { project, name });
     if (revealed.kind === 'missing') throw new Rejection('unknownSecret', revealed.reason);
-    return sealer.fingerprint({ project, name }, revealed.value);
+    return revealed.value;
   }
 
   async #outputsOf(id: JobId, path: string | undefined): Promise<string | null> {

@@ -698,7 +698,8 @@ describe('reuse', needs('sandboxes'), () => {
       const run = () => quorate('pipeline', 'run', '-C', path, '--cpu', '0.1', '--secret', 'OTHER');
       expect([(await run()).code, (await run()).code]).toEqual([0, 0]);
       const { items } = await client.jobs.list({ project, name: 'tests' });
-      expect(items.map(({ reuse }) => reuse)).toMatchObject([{ cause: 'tainted' }, { cause: 'new' }]);
+      const miss = { cause: 'noKey', detail: expect.stringContaining('a token of this cluster besides its own') };
+      expect(items.map(({ reuse }) => reuse)).toMatchObject([miss, miss]);
     });
 
     it('reuses a job whose run has no history', async () => {

@@ -61,7 +61,8 @@ const NOT_REUSED =
  */
 export async function openClusterSite(client: QuorateClient, request: SiteRequest): Promise<Site<CopyWorkspace>> {
   const { suite, framework, workers, poolBy, usesSerial, cleanup, signal, onEvent } = request;
-  const common = { ...templateOf(request), ...(await awaitedByField(client, request.env)) };
+  const awaited = await awaitedByField(client, { QUORATE_JOB_ID: request.job?.id ?? request.env['QUORATE_JOB_ID'] });
+  const common = { ...templateOf(request), ...awaited };
   const services = servicesOfWorkers(common, workers);
   const custom = workers.device === undefined ? {} : { [workers.device]: 1 };
   const resources = { ...common.resources, cpu: processorsOf(workers), custom };
