@@ -26,6 +26,7 @@ import {
 import type { VariableValues } from '../rules/job/variables.ts';
 import type { EventStep } from '../state/event-commands.ts';
 import { findUntestedRefs, isSourceOfRequest, lacksEvent } from '../state/repository-events.ts';
+import { OWNER_ENDED, problemOfRepository } from '../state/repository-problem.ts';
 import { GitlabTables } from '../state/tables.ts';
 import { compareProtection } from './compare-protection.ts';
 import { BRANCHES_AND_TAGS, compareRefs, isChangedTag, whyTagsAreSkipped, withPullRequests } from './compare-refs.ts';
@@ -293,9 +294,16 @@ export class EventIntake {
       throw error;
     });
     const kind = job?.exitCode === PREPARATION_EXITS.noJobs ? 'noJobs' : 'failed';
-    const reason = shorten(job === null ? 'its job was deleted' : await this.#reasonOf(job, signal));
+    const ofJob = shorten(job === null ? 'its job was deleted' : await this.#reasonOf(job, signal));
+    // The next connection repeats the events with this reason.
+    const reason = kind === 'failed' && this.#hasLostOwner() ? OWNER_ENDED : ofJob;
     const head = this.#tables.repositoryHeads.get(headKey(event));
     await this.#advance(event, head?.event ?? null, { kind: 'end', stage: { kind, reason }, isRefGone: false });
+  }
+
+  #hasLostOwner(): boolean {
+    const repository = this.#tables.repositories.get(this.#id);
+    return repository !== undefined && problemOfRepository(this.#context.replica.state, repository) === OWNER_ENDED;
   }
 
   async #reasonOf({ id, state, exitCode, reason }: JobView, signal: AbortSignal): Promise<string> {

@@ -447,6 +447,26 @@ describe(
         expect((await repo.quorate(command)).stderr).toContain('from before its repository was disconnected');
     });
 
+    it('gets its pipeline from a new connection if the token has ended during its preparation', async () => {
+      const admin = await cluster().client(...cluster().nodes);
+      await admin.queues.set('held', { paused: true });
+      const repo = await connectNew(cluster(), gitea, 'interrupted', { check: CHECK }, ['--queue', 'held']);
+      const commit = repo.push('change', { other: '' });
+      await waitUntil('its job', async () => (await repo.client.jobs.list({ queue: 'held' })).items[0] ?? null);
+      const tokens = await admin.tokens.list();
+      await admin.tokens.revoke(tokens.find(({ name }) => name === 'interrupted-maintainer')!.id);
+      await admin.queues.set('held', { paused: false });
+      const hasStatus = (state: string) => async () =>
+        (await gitea.statusesOf(repo.name, commit))['quorate'] === state || null;
+      await waitUntil('the error', hasStatus('error'), { timeoutMs: 120_000 });
+      const { quorate } = await repo.withRole('maintainer');
+      await quorate(
+        ['repo', 'connect', `${gitea.url}/${repo.name}`, '--json'],
+        `${await gitea.createToken('resumer')}\n`,
+      );
+      await waitUntil('the success', hasStatus('success'), { timeoutMs: 120_000 });
+    });
+
     it('plans a child with the present variables, and the private ones of its trigger job', async () => {
       const variables = { TO: '$HOST', URL: 'db://$DB', BUCKET: '$BUCKET/docs' };
       const trigger = { include: 'child.yml', strategy: 'depend' };
