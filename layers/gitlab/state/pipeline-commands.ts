@@ -284,7 +284,7 @@ export const resumePipeline = defineLogCommand({
     const runs = ifEnded === 'reopen' || decisions !== undefined || known?.status === 'running';
     const refusal =
       refuseDecisions(state, command) ??
-      (decisions === undefined ? null : refuseDisconnected(state, id)) ??
+      refuseDisconnected(state, id) ??
       (ifEnded === 'reopen' ? refuseReopening(state, id) : null) ??
       (runs ? refuseWaking(state, id) : null) ??
       (known === undefined ? adoptGroup(changes, command, caller, owner) : null);
