@@ -98,8 +98,10 @@ async function runInCopy(service: InstalledService, env: Variables, signal: Abor
   const file = `/run/systemd/system/${unit}`;
   await writeFile(file, doctorUnit(service, folder));
   cleanUp.defer(() => rm(file));
-  // A failure to stop the copy must not hide the report, or the error that explains its absence.
-  cleanUp.defer(async () => void (await systemctl(['stop', unit]).catch(() => '')));
+  cleanUp.defer(async () => {
+    // A failure to stop the copy must not hide the report, or the error that explains its absence.
+    await systemctl(['stop', unit]).catch(() => '');
+  });
   const failure = await systemctl(['start', unit], signal).then(() => 'there is no report', errorMessage);
   // A copy that failed to start may not have created its files, which then count as empty.
   const read = (name: string): Promise<string> => readFile(`${folder}/${name}`, 'utf8').catch(() => '');

@@ -58,7 +58,9 @@ function fileRoutes({ replica, config, logger }: Foundation, services: Services,
   const files = new WorkerFiles(
     {
       jobsOf: (worker) => liveJobsOn(replica.state, worker),
-      catchUp: async () => void (await core.workerCredentials.catchUp()),
+      catchUp: async () => {
+        await core.workerCredentials.catchUp();
+      },
       reachesLeader: () => replica.consensus.hasActiveLeader,
       findJob: (id) => jobs.find(id),
       caches: cacheNamesIn(core.state, logger),

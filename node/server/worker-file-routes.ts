@@ -146,7 +146,9 @@ export function workerFileRoutes({ files, authenticate, findWorker }: FileRoutes
       const caller = findWorker(authorization.replace(/^Bearer +/i, ''));
       return caller === null ? null : shareOf(caller);
     },
-    checkTokens: async ({ authorization }) => void (await authenticate(readBearerToken(authorization))),
+    checkTokens: async ({ authorization }) => {
+      await authenticate(readBearerToken(authorization));
+    },
     errorAnswer: (_error, problem) => ({ status: problem.status, headers: {}, body: problem }),
   };
   return [read, locate, write, writePart, ...calls].map((route) => ({ ...route, protocol }));

@@ -16,7 +16,7 @@ export async function untilRunning(
   onPlaced: () => void = () => undefined,
 ): Promise<JobView> {
   // Node.js loads its WebSocket client at the first use, which takes 70 ms. That overlaps with the job's start here.
-  void globalThis.WebSocket;
+  Reflect.get(globalThis, 'WebSocket');
   for (let pauseMs = POLL_MS.first; ; pauseMs = Math.min(pauseMs * 1.2, POLL_MS.last)) {
     const job = await client.jobs.get(id, { signal });
     if (job.attempts.length > 0) onPlaced();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   additionOf,
@@ -30,8 +30,8 @@ function withFlippedBit(bytes: Uint8Array, bit: number): Uint8Array {
   return Uint8Array.from(bytes).with(at, (bytes[at] ?? 0) ^ (1 << (bit & 7)));
 }
 
-test('an index is read back, and any change of it is noticed', () => {
-  fc.assert(
+test('an index is read back, and any change of it is noticed', async () => {
+  await fc.assert(
     fc.property(additions, fc.nat(), (blobs, bit) => {
       const bytes = encodeIndex(blobs);
       expect(decodeIndex(withFlippedBit(bytes, bit))).toBeNull();
@@ -40,8 +40,8 @@ test('an index is read back, and any change of it is noticed', () => {
   );
 });
 
-test('a damaged segment gives only well-formed changes, and does not affect the next one', () => {
-  fc.assert(
+test('a damaged segment gives only well-formed changes, and does not affect the next one', async () => {
+  await fc.assert(
     fc.property(additions, fc.nat(), (changes, bit) => {
       const bytes = encodeChanges(changes);
       for (const damaged of [withFlippedBit(bytes, bit), bytes.subarray(0, bit % bytes.length)]) {
@@ -52,8 +52,8 @@ test('a damaged segment gives only well-formed changes, and does not affect the 
   );
 });
 
-test('a mark is read back, and other names are left out', () => {
-  fc.assert(
+test('a mark is read back, and other names are left out', async () => {
+  await fc.assert(
     fc.property(fc.record({ position: fc.nat(), segment: hex(32) }), fc.string(), (mark, other) => {
       expect(parseMarks([other, `gone-${markName(mark)}`, markName(mark)])).toEqual([mark]);
     }),

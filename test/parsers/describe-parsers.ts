@@ -1,5 +1,5 @@
 import { runInNewContext } from 'node:vm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { UsageError } from '../../node/client/usage-error.ts';
 import { InvalidConfig } from '../../layers/gitlab/pipelines/config/problem.ts';
@@ -47,15 +47,15 @@ export function describeParsers(parsers: readonly Parser[]): void {
       const repaired = changed.map((input) => Buffer.from(parser.repair?.(input) ?? input));
       const inputs = fc.oneof(randomBytes, changed, repaired);
       const before = process.memoryUsage().arrayBuffers;
-      const property = fc.asyncProperty(inputs, (input) => parseOrRefuse(parser, input));
-      await fc.assert(property, { numRuns: RUNS, includeErrorInReport: true });
+      const property = fc.property(inputs, (input) => parseOrRefuse(parser, input));
+      await fc.assert(property, { numRuns: RUNS });
       expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(RUNS * 1024 * 1024 + BUFFER_BYTES_MAX);
     });
 
     test('does not hang on long repetitions', async () => {
       const large = Math.min(parser.maxBytes ?? Infinity, LARGE_BYTES);
       const probes: { repetition: Repetition; cpuMs: number }[] = [];
-      for (const repetition of fc.sample(repetitions(samples), REPETITIONS)) {
+      for (const repetition of await fc.sample(repetitions(samples), { numRuns: REPETITIONS })) {
         const { cpuMs } = await measure(parser, repetition, Math.min(large, PROBE_BYTES));
         probes.push({ repetition, cpuMs });
       }

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** Text that has a meaning in some grammar, or in JavaScript. */
 const CHARACTERS = ' \t\n\r\0\\/"\'`$%&*+,-.:;<=>?@!#|~^_()[]{}a0é\u2028\uFEFF';

@@ -1,6 +1,6 @@
 import { readdir, readFile, stat, truncate, writeFile } from 'node:fs/promises';
 import { join, relative } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SEED } from './random-runs.ts';
 
 export interface FileDamage {
@@ -26,7 +26,7 @@ export async function damagesIn(folder: string, count: number): Promise<readonly
     if (size === 0) continue;
     const place = fc.noBias(fc.record({ offset: fc.nat(size - 1), bit: fc.nat(7) }));
     for (const kind of ['flip', 'truncate'] as const) {
-      const places = fc.sample(place, { seed: SEED + damages.length, numRuns: count });
+      const places = await fc.sample(place, { seed: SEED + damages.length, numRuns: count });
       damages.push(...places.map((chosen) => ({ file, kind, ...chosen })));
     }
   }

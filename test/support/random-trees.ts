@@ -1,5 +1,5 @@
 import { chmodSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** A folder for tests of kept inputs. It has few names, so that the same one is in turn a file, a link and a folder. */
 export interface ModelFolder {

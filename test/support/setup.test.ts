@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 it('refuses a pattern that toMatchObject would not apply, at any depth and also if it matches', async () => {
@@ -11,8 +11,8 @@ it('refuses a pattern that toMatchObject would not apply, at any depth and also 
   expect({ pattern: /a/, text: 'a' }).toMatchObject({ pattern: /a/, text: expect.stringMatching(/a/) });
 });
 
-it('gives properties the same cases in every run', () => {
-  expect(fc.sample(fc.string())).toEqual(fc.sample(fc.string()));
+it('gives properties the same cases in every run', async () => {
+  expect(await fc.sample(fc.string())).toEqual(await fc.sample(fc.string()));
 });
 
 describe('work that outlasts its test', () => {

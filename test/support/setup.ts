@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { aroundAll, aroundEach, expect } from 'vitest';
 import { withLeftoversOnRealTimers } from './leftover-timers.ts';
 import { randomRuns, SEED } from './random-runs.ts';

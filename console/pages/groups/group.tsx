@@ -87,7 +87,9 @@ function Actions({ group: { id, state } }: { readonly group: GroupView }): VNode
         <Action
           label="Close group"
           command={commandLine(['group', 'close', id])}
-          run={async () => void (await client.groups.close(id))}
+          run={async () => {
+            await client.groups.close(id);
+          }}
         >
           <p>The group accepts no more jobs. Those that it has continue.</p>
         </Action>
@@ -98,7 +100,9 @@ function Actions({ group: { id, state } }: { readonly group: GroupView }): VNode
           title="Cancel group"
           kind="danger"
           command={commandLine(['group', 'cancel', id])}
-          run={async () => void (await client.groups.cancel(id))}
+          run={async () => {
+            await client.groups.cancel(id);
+          }}
         >
           <p>The group is closed, and all its jobs that have not ended are cancelled.</p>
         </Action>

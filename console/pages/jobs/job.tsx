@@ -130,7 +130,9 @@ function JobActions({ job }: { readonly job: JobView }): VNode | null {
     await client.jobs.retry(id);
     navigate(pathTo(['jobs', id]), 'replace');
   };
-  const cancel = async (): Promise<void> => void (await client.jobs.cancel(id));
+  const cancel = async (): Promise<void> => {
+    await client.jobs.cancel(id);
+  };
   const remove = async (): Promise<void> => {
     await client.jobs.delete(id);
     navigate(pathTo(['jobs']), 'replace');

@@ -71,7 +71,9 @@ function Drain({ id, state, worker }: RunnerView): VNode {
       key={verb}
       label={verb === 'drain' ? 'Drain' : 'Undrain'}
       command={commandLine(['runner', verb, id])}
-      run={async () => void (await client.call(`POST /v1/runners/:id/${verb}`, { params: { id } }))}
+      run={async () => {
+        await client.call(`POST /v1/runners/:id/${verb}`, { params: { id } });
+      }}
     >
       <p>{verb === 'drain' ? 'The machine finishes its jobs and gets no new ones.' : 'The machine gets jobs again.'}</p>
       {verb === 'drain' && worker !== undefined && (

@@ -19,7 +19,9 @@ export function PipelineActions({ pipeline }: { readonly pipeline: PipelineView 
           title="Resume pipeline"
           kind="primary"
           command={commandLine(['pipeline', 'resume', id, '--detach'])}
-          run={async () => void (await client.pipelines.resume(id))}
+          run={async () => {
+            await client.pipelines.resume(id);
+          }}
         >
           <p>The pipeline continues with your rights.</p>
         </Action>
@@ -28,7 +30,9 @@ export function PipelineActions({ pipeline }: { readonly pipeline: PipelineView 
         <Action
           label="Retry failed jobs"
           command={commandLine(['pipeline', 'retry', id, '--detach'])}
-          run={async () => void (await client.pipelines.retry(id))}
+          run={async () => {
+            await client.pipelines.retry(id);
+          }}
         >
           <p>
             All jobs that failed or were cancelled run again, and then the later stages. Manual jobs wait to be played
@@ -42,7 +46,9 @@ export function PipelineActions({ pipeline }: { readonly pipeline: PipelineView 
           title="Cancel pipeline"
           kind="danger"
           command={commandLine(['pipeline', 'cancel', id])}
-          run={async () => void (await client.pipelines.cancel(id))}
+          run={async () => {
+            await client.pipelines.cancel(id);
+          }}
         >
           <p>Its running jobs are stopped, and no others start.</p>
         </Action>
@@ -72,7 +78,9 @@ export function JobAction({
         title="Retry job"
         kind="quiet"
         command={commandLine(jobCommand('retry', { pipeline: id, name }))}
-        run={async () => void (await client.pipelines.retry(id, { jobs: [name] }))}
+        run={async () => {
+          await client.pipelines.retry(id, { jobs: [name] });
+        }}
       >
         {outdated}
         <p>

@@ -22,7 +22,9 @@ export function PoolActions({ pool }: { readonly pool: PoolView }): VNode | null
     <Action
       label={label}
       command={commandLine(['pool', verb, name])}
-      run={async () => void (await client.pools[verb](name))}
+      run={async () => {
+        await client.pools[verb](name);
+      }}
     >
       <p>{text}</p>
     </Action>

@@ -132,7 +132,9 @@ function EventAction({ event }: EventProps): VNode | null {
         label="Approve"
         title="Approve commit"
         command={commandLine(['repo', 'approve', id])}
-        run={async () => void (await client.call('POST /v1/repository-events/:id/approve', { params }))}
+        run={async () => {
+          await client.call('POST /v1/repository-events/:id/approve', { params });
+        }}
       >
         <p>
           The code of the commit <code>{commit}</code> runs on the cluster{' '}
@@ -150,7 +152,9 @@ function EventAction({ event }: EventProps): VNode | null {
       label="Retry"
       title="Retry event"
       command={commandLine(['repo', 'retry', id])}
-      run={async () => void (await client.call('POST /v1/repository-events/:id/retry', { params }))}
+      run={async () => {
+        await client.call('POST /v1/repository-events/:id/retry', { params });
+      }}
     >
       <p>The cluster tries again to start the pipeline, unless the ref has moved on.</p>
     </Action>

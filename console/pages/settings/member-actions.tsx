@@ -63,7 +63,9 @@ export function RaiseLevel({ level }: { readonly level: number }): VNode {
     <Action
       label="Raise the level"
       command="quorate cluster upgrade"
-      run={async () => void (await client.cluster.upgrade())}
+      run={async () => {
+        await client.cluster.upgrade();
+      }}
     >
       <p>This enables the features of level {level}. After that, no member can be downgraded.</p>
     </Action>
@@ -86,7 +88,9 @@ export function MemberActions({
         <Action
           label="Make leader"
           command={commandLine(['cluster', 'transfer', id])}
-          run={async () => void (await client.cluster.transferLeadership(id))}
+          run={async () => {
+            await client.cluster.transferLeadership(id);
+          }}
         >
           <p>The leader hands over to {id}. Running jobs continue.</p>
         </Action>
@@ -96,9 +100,9 @@ export function MemberActions({
         command={(values) =>
           commandLine(['cluster', ROLE_VERBS[roleIn(values)], id, ...(isForced(values) ? ['--force'] : [])])
         }
-        run={async (values) =>
-          void (await client.cluster.setRole({ id, role: roleIn(values), force: isForced(values) }))
-        }
+        run={async (values) => {
+          await client.cluster.setRole({ id, role: roleIn(values), force: isForced(values) });
+        }}
       >
         <Field title="Role" hint="With automatic, the leader decides whether the member votes.">
           <select name="role">
@@ -114,7 +118,9 @@ export function MemberActions({
         title="Remove member"
         kind="danger"
         command={({ force }) => commandLine(['cluster', 'remove', id, ...(force === undefined ? [] : ['--force'])])}
-        run={async ({ force }) => void (await client.cluster.remove(id, { force: force !== undefined }))}
+        run={async ({ force }) => {
+          await client.cluster.remove(id, { force: force !== undefined });
+        }}
       >
         <p>The member {id} leaves the cluster permanently and stops.</p>
         {id === cluster.node && (

@@ -132,7 +132,9 @@ function ProjectActions({ project }: { readonly project: ProjectView }): VNode {
           label="Delete settings"
           kind="danger"
           command={commandLine(['project', 'delete', name])}
-          run={async () => void (await client.projects.delete(name))}
+          run={async () => {
+            await client.projects.delete(name);
+          }}
         >
           <p>The project {name} loses its weight and limits. Its jobs are kept.</p>
         </Action>

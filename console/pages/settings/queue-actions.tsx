@@ -18,7 +18,9 @@ export function QueueActions({ queue }: { readonly queue: QueueView }): VNode {
         label={verb}
         title={`${verb} queue`}
         command={commandLine(['queue', verb.toLowerCase(), name])}
-        run={async () => void (await client.queues.set(name, { paused: !paused }))}
+        run={async () => {
+          await client.queues.set(name, { paused: !paused });
+        }}
       >
         <p>{paused ? `The jobs of ${name} start again.` : `No job of ${name} starts. Running jobs continue.`}</p>
       </Action>
@@ -36,7 +38,9 @@ export function QueueActions({ queue }: { readonly queue: QueueView }): VNode {
           title="Reset queue"
           kind="danger"
           command={commandLine(['queue', 'delete', name])}
-          run={async () => void (await client.queues.reset(name))}
+          run={async () => {
+            await client.queues.reset(name);
+          }}
         >
           <p>The queue {name} gets the default settings: it is open and has no limits. Its jobs are kept.</p>
         </Action>

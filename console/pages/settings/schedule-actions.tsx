@@ -101,7 +101,9 @@ export function ScheduleActions({ schedule }: { readonly schedule: ScheduleView 
         label={verb}
         title={`${verb} schedule`}
         command={commandLine(wordsOf(verb.toLowerCase()))}
-        run={async () => void (await client.schedules.set(name, { paused: !paused }, { project }))}
+        run={async () => {
+          await client.schedules.set(name, { paused: !paused }, { project });
+        }}
       >
         <p>
           {paused ? `${name} fires again from now on.` : `${name} stops firing until it is resumed. Its jobs continue.`}

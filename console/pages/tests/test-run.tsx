@@ -50,7 +50,9 @@ function Cancel({ run: { id } }: RunProps): VNode {
       title="Cancel the run"
       kind="danger"
       command={commandLine(['tests', 'cancel', id])}
-      run={async () => void (await client.testRuns.cancel(id))}
+      run={async () => {
+        await client.testRuns.cancel(id);
+      }}
     >
       <p>Its workers are stopped. The results so far are kept.</p>
     </Action>

@@ -202,7 +202,8 @@ export async function runTests(run: TestRun, signal: AbortSignal): Promise<RunRe
     if (measured.length === 0) await earlierTry?.write(passedTestsOf(report));
     const end = { ...endOf(report, allowsEmpty), written: { report, folder: targets.folder } };
     const kind = isBaseline ? kindOf(run) : undefined;
-    await Promise.all([(await history)?.record(report, kind), recorder?.finish(end)]);
+    const loadedHistory = await history;
+    await Promise.all([loadedHistory?.record(report, kind), recorder?.finish(end)]);
     dependencies.onEvent({ kind: 'finished', report, page });
     return { ...report, allowsEmpty };
   } catch (error) {

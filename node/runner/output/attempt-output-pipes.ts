@@ -106,7 +106,9 @@ export class AttemptOutputPipes {
     this.drain();
     const joined: JoinedOutput = {
       // Nothing may follow the end of the attempt.
-      write: (name, data) => void (this.#joined.has(joined) && this.#streams[STREAMS.indexOf(name)]?.append(data)),
+      write: (name, data) => {
+        if (this.#joined.has(joined)) this.#streams[STREAMS.indexOf(name)]?.append(data);
+      },
       end: () => void this.#joined.delete(joined),
     };
     this.#joined.add(joined);

@@ -48,7 +48,10 @@ export async function openDocker(options: EngineOptions): Promise<ImageEngine> {
     async pull(name, { credentials, signal }) {
       const full = nameInRegistry(name);
       const limits = { signal, timeoutMs: PULL_TIMEOUT_MS };
-      if (credentials === null) return void (await call(['pull', '--quiet', full], limits));
+      if (credentials === null) {
+        await call(['pull', '--quiet', full], limits);
+        return;
+      }
       const [registry = ''] = full.split('/', 1);
       const registries = [registry === DEFAULT_REGISTRY ? HUB : registry];
       await withLogin(options, { registries, credentials }, (login) =>

@@ -76,7 +76,10 @@ export async function openPodman(options: EngineOptions): Promise<ImageEngine> {
         leftoverLayers.runPull(() =>
           callOwn(['pull', '--quiet', ...more, `docker://${full}`], { signal, timeoutMs: PULL_TIMEOUT_MS }),
         );
-      if (credentials === null) return void (await pull([]));
+      if (credentials === null) {
+        await pull([]);
+        return;
+      }
       const registries = full.split('/', 1);
       await withLogin(options, { registries, credentials }, (login) =>
         pull(['--authfile', join(login, 'config.json')]),

@@ -107,7 +107,9 @@ it('only unprotected refs get the results that one of them has stored or execute
   const instanceName = 'refs';
   const connectJob = async (labels: object) => {
     const { id, token } = await leakToken(api, { project: instanceName, access: 'project', labels });
-    onTestFinished(async () => void (await api.cancel(id)));
+    onTestFinished(async () => {
+      await api.cancel(id);
+    });
     return connect(token);
   };
   const branch = await connectJob(IN_CI);

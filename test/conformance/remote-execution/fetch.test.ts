@@ -155,7 +155,9 @@ describe('a checksum that is not the name of the blob', () => {
     const qualifiers = await checksum('sha1', bytes);
     const node = cluster().node(0);
     const job = await leakToken(node.api, { access: 'project', labels: IN_CI });
-    onTestFinished(async () => void (await node.api.cancel(job.id)));
+    onTestFinished(async () => {
+      await node.api.cancel(job.id);
+    });
     const branch = new GrpcClient((await node.requireFile()).grpc ?? '', job.token);
     onTestFinished(() => branch.close());
     const codeFor = async (caller: GrpcClient, uri: string) =>

@@ -271,7 +271,9 @@ describe("the copy of a pipeline's job", needs('sandboxes'), () => {
   it('asks before it repeats the child of a job that deploys', async () => {
     const common = { project: 'shop', resources: { cpu: 0.1 } };
     const above = await client.jobs.submit({ ...common, command: ['sleep', '600'], labels: { environment: 'live' } });
-    onTestFinished(async () => void (await client.jobs.cancel(above.id)));
+    onTestFinished(async () => {
+      await client.jobs.cancel(above.id);
+    });
     const { id } = await client.jobs.submit({ ...common, command: ['true'], parent: above.id });
     await client.jobs.wait(id);
     expect(await debug(id, '')).toMatchObject({ code: 2, stderr: expect.stringContaining('deploys to live') });

@@ -234,7 +234,9 @@ describe('a pipeline', () => {
     const { labels } = await client.groups.get(idIn((await run().ended).stdout));
     const { id } = await client.groups.create({ labels: { 'pipeline.origin': labels['pipeline.origin']! } });
     await client.jobs.submit({ group: id, command: ['sleep', '600'] });
-    onTestFinished(async () => void (await client.groups.cancel(id)));
+    onTestFinished(async () => {
+      await client.groups.cancel(id);
+    });
     expect(await run().ended).toMatchObject({
       code: 0,
       stderr: expect.stringContaining(`cannot interrupt the earlier pipeline ${id}`),

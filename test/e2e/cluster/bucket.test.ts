@@ -38,7 +38,8 @@ describe("a team's content that has left the disks, after a restart", needs('s3'
   beforeAll(async () => {
     const { cluster } = site();
     const node = cluster.node(0);
-    await Promise.all([site().setStorage(), cluster.runnerOf(await cluster.launchWorker())]);
+    const worker = await cluster.launchWorker();
+    await Promise.all([site().setStorage(), cluster.runnerOf(worker)]);
     const token = await node.api.teamToken(PROJECT);
     const file = await node.requireFile();
     team = new NodeApi(`http://${file.http}`, token);
@@ -105,10 +106,15 @@ describe("a team's content that has left the disks, after a restart", needs('s3'
     expectStatus(await team.http.send('PUT', entry, { body: texts.entry, headers: BYTES }), 200);
 
     const caches = [{ key: randomUUID(), path: 'cache' }];
+    const files = {
+      output: await putInputs(texts.output),
+      log: await putInputs(texts.log),
+      cache: await putInputs(texts.cache),
+    };
     const writers = await Promise.all([
-      submit('worker-1', 'cp file out', { inputs: await putInputs(texts.output), outputs: ['out'] }),
-      submit('worker-1', 'cat file', { inputs: await putInputs(texts.log) }),
-      submit('worker-1', 'mkdir cache; cp file cache', { inputs: await putInputs(texts.cache), caches }),
+      submit('worker-1', 'cp file out', { inputs: files.output, outputs: ['out'] }),
+      submit('worker-1', 'cat file', { inputs: files.log }),
+      submit('worker-1', 'mkdir cache; cp file cache', { inputs: files.cache, caches }),
     ]);
     await Promise.all(writers.map(logOf));
     const actionDigest = await uploadAction(grpc, {

@@ -6,7 +6,9 @@ const SIZES: Readonly<Record<string, number>> = { real: 2, simulated: 15, jobs: 
 
 it('gives each job one result although the leader is killed, and a third of the workers disappear and return', async () => {
   const progress: string[] = [];
-  onTestFinished(({ task }) => void (task.result?.state === 'fail' && process.stderr.write(progress.join('\n'))));
+  onTestFinished(({ task }) => {
+    if (task.result?.state === 'fail') process.stderr.write(progress.join('\n'));
+  });
   const [[, , jobs, , lost] = []] = await fleet.measure({
     rounds: 1,
     scaled: (count) => count,

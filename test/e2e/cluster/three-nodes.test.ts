@@ -145,7 +145,9 @@ describe('three nodes', () => {
     const client = await cluster().client(follower!);
     const project = 'verbose';
     await client.projects.set(project, { limits: { logs: '10KiB' } });
-    onTestFinished(async () => void (await client.projects.delete(project)));
+    onTestFinished(async () => {
+      await client.projects.delete(project);
+    });
     const job = await client.jobs.submit({ project, command: ['sh', '-c', 'head -c 11000 /dev/urandom'] });
     await client.jobs.wait(job.id);
 
@@ -166,7 +168,9 @@ describe('three nodes', () => {
       const [first, second] = cluster().nodes;
       const { id } = await first!.api.submit({ command: ['sleep', '1000'], constraints: [`host == ${first!.name}`] });
       await waitUntil('the job to run', async () => ((await first!.api.job(id)).state === 'running' ? true : null));
-      onTestFinished(async () => void (await first!.api.cancel(id)));
+      onTestFinished(async () => {
+        await first!.api.cancel(id);
+      });
       const { http } = await second!.requireFile();
       const token = await cluster().adminToken();
       return { id, url: `http://${http}`, token, env: { QUORATE_URL: `http://${http}`, QUORATE_TOKEN: token } };

@@ -110,7 +110,9 @@ function testAreas(areas: readonly { readonly name: string; readonly area: Area 
           data: data.get(name),
           role,
           page,
-          open: async (path) => void (await page.goto(`${site.url}/ui/${path}`)),
+          open: async (path) => {
+            await page.goto(`${site.url}/ui/${path}`);
+          },
           act: (button, options) => act(page, button, options),
           allowErrors: (pattern) => void allowed.push(pattern),
         });

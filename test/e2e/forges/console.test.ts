@@ -12,7 +12,9 @@ it(
   { ...needs('gitea', 'sandboxes', 'chromium'), timeout: 240_000 },
   async () => {
     const [gitea, browser] = await Promise.all([Gitea.start(), launchBrowser(), cluster().untilOffered('sandbox')]);
-    onTestFinished(async () => void (await Promise.all([gitea.close(), browser.close()])));
+    onTestFinished(async () => {
+      await Promise.all([gitea.close(), browser.close()]);
+    });
     const repo = await connectNew(cluster(), gitea, 'shop', {
       same: { variables: { QUORATE_INPUTS: 'result' }, script: 'grep pass result' },
       changed: { variables: { QUORATE_INPUTS: 'page' }, script: 'cat page' },

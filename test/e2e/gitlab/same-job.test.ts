@@ -299,7 +299,9 @@ async function readZip(archive: Buffer, folder: string): Promise<Entry[]> {
 async function connectCluster(url: string): Promise<void> {
   const flags = ['--token', 'glrt-token', '--isolation', 'process', '--cpu', '0.1', '--max-jobs', '20'];
   expect(await startHere(['gitlab', 'connect', '--url', url, ...flags], env).ended).toMatchObject({ code: 0 });
-  onTestFinished(async () => void (await startHere(['gitlab', 'disconnect', new URL(url).hostname], env).ended));
+  onTestFinished(async () => {
+    await startHere(['gitlab', 'disconnect', new URL(url).hostname], env).ended;
+  });
 }
 
 /**

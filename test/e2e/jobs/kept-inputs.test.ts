@@ -1,7 +1,7 @@
 import { chmodSync, chownSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { machine } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { scanFolder } from '../../../node/blobs/trees/index.ts';
 import { MIN_LENT_INPUTS } from '../../../node/worker/trees/inputs/input-loans.ts';
@@ -104,7 +104,7 @@ describe.each(['with', 'without'])('the kept inputs of a node %s root', needs('c
 
   it.each(['sandbox', 'image'])('each job in a %s sees and leaves what it would in a new folder', async (isolation) => {
     const place = await placeOf(isolation);
-    const [trees = []] = fc.sample(RELATED_TREES, { seed: SEED, numRuns: 1 });
+    const [trees = []] = await fc.sample(RELATED_TREES, { seed: SEED, numRuns: 1 });
     const step = fc.record({
       tree: fc.constantFrom(...trees),
       operations: fc.array(OPERATION, { minLength: 12, maxLength: 20 }),
@@ -112,7 +112,7 @@ describe.each(['with', 'without'])('the kept inputs of a node %s root', needs('c
       end: fc.constantFrom([], [], [], ['die,0,0']),
       project: fc.constantFrom('one', 'one', 'one', 'other'),
     });
-    for (const { tree, operations, writable, end, project } of fc.sample(step, {
+    for (const { tree, operations, writable, end, project } of await fc.sample(step, {
       seed: SEED,
       numRuns: randomRuns(8),
     })) {

@@ -182,7 +182,9 @@ it("runs a GitLab server's job with BuildKit and without TLS, and shows the outp
   const gitlab = await GitlabServer.start();
   const connect = ['gitlab', 'connect', '--url', gitlab.url, '--token', 'glrt-token', '--privileged'];
   expect(await quorate(connect)).toMatchObject({ code: 0 });
-  onTestFinished(async () => void (await quorate(['gitlab', 'disconnect', new URL(gitlab.url).hostname])));
+  onTestFinished(async () => {
+    await quorate(['gitlab', 'disconnect', new URL(gitlab.url).hostname]);
+  });
   const variables = Object.entries({ DOCKER_TLS_CERTDIR: '', DOCKER_BUILDKIT: '1', GIT_STRATEGY: 'none' });
   const job = gitlab.add(['echo $DOCKER_HOST', ...BUILD, 'docker run app sh -c "exit 7"'], {
     image: { name: 'docker:27' },

@@ -81,7 +81,9 @@ test('a damaged backup file is refused', { timeout: TIMEOUT_MS }, async () => {
   await mkdir(folder);
   await cp(state, join(folder, 'backup'));
   expect(await quorate('backup', 'verify', join(folder, 'backup'))).toMatchObject({ code: 0 });
-  const judge = async (copy: string): Promise<void> => void (await expectRefused(join(copy, 'backup'), ANOTHER_BACKUP));
+  const judge = async (copy: string): Promise<void> => {
+    await expectRefused(join(copy, 'backup'), ANOTHER_BACKUP);
+  };
   await forEachDamage(folder, judge, { count: 10 });
   // This byte is the level, so the backup seems to come from a later version.
   await inflict(folder, { file: 'backup', kind: 'flip', offset: 4, bit: 6 });

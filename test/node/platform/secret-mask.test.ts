@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { encodedForms, IDENTITY_TOKEN_START, MaskedTexts, SecretMask } from '../../../node/platform/secret-mask.ts';
 import { MASKED_BYTES_MIN } from '../../../src/access/secret.ts';
@@ -73,11 +73,11 @@ describe('a secret in an output', () => {
     expect(mask([lines.join('\n')], `${lines.join(' ')} same-500-end`)).toBe(`${'*** '.repeat(1000)}same-500-end`);
   });
 
-  it('is masked however the output is divided, and nothing else is changed', () => {
+  it('is masked however the output is divided, and nothing else is changed', async () => {
     const secret = fc.string({ minLength: 8, maxLength: 150, unit: fc.constantFrom('a', 'b', 'ü', '/') });
     const noise = fc.string({ maxLength: 20, unit: fc.constantFrom('a', 'b', '/', '\n', 'Y', '=') });
     const parts = fc.array(fc.tuple(noise, fc.constantFrom('plain', 'base64', 'url', 'none')), { maxLength: 8 });
-    fc.assert(
+    await fc.assert(
       fc.property(secret, parts, fc.array(fc.nat(400), { maxLength: 12 }), (value, written, cuts) => {
         const forms = { plain: value, base64: base64(value), url: encodeURIComponent(value), none: '' };
         const output = Buffer.from(written.map(([before, form]) => before + forms[form as 'plain']).join(''));

@@ -1,7 +1,7 @@
 // A setup file of vitest that write-log.mjs uses: it records the entries that the release's own tests apply.
 import { appendFileSync } from 'node:fs';
 import { basename } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, expect } from 'vitest';
 
 const { TestReplica } = await import(process.env.BUILDERS);

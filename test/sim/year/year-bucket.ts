@@ -96,7 +96,11 @@ export class YearBucket {
       {
         active: () => 0,
         ...parts,
-        rescue: { catchUp: async () => void (await journal.catchUp()) },
+        rescue: {
+          catchUp: async () => {
+            await journal.catchUp();
+          },
+        },
         uploader: { sweep },
         collector: new BucketCollector(
           { ...parts, marks, retention, housekeeping, repair, move, jobs, exists },

@@ -1,12 +1,12 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { compactValue } from '../../../src/base/compact-value.ts';
 import { encodeRecord } from '../../../src/state/codec.ts';
 
-it('returns a value that is stored as the same bytes', () => {
+it('returns a value that is stored as the same bytes', async () => {
   const value = fc.anything({ stringUnit: 'binary' });
   const encode = (field: unknown) => encodeRecord('secret', { field } as never);
-  fc.assert(
+  await fc.assert(
     fc.property(value, value, (one, earlier) => {
       expect(encode(compactValue(one, earlier))).toEqual(encode(one));
     }),

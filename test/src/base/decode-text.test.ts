@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeText, toUtf8 } from '../../../src/base/decode-text.ts';
 
@@ -45,8 +45,8 @@ describe('a text saved as', () => {
   });
 });
 
-it('invalid UTF-8 is reported with its position', () => {
-  fc.assert(
+it('invalid UTF-8 is reported with its position', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), fc.string({ unit: 'grapheme' }), (before, after) => {
       const lines = before.split('\n');
       const column = Buffer.byteLength(lines.at(-1) ?? '') + 1;

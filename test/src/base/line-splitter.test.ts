@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type LineOptions, LineSplitter, splitLines } from '../../../src/base/line-splitter.ts';
 import { cutBytes } from '../../support/cut-bytes.ts';
@@ -24,7 +24,7 @@ function push(splitter: LineSplitter, text: string): readonly string[] {
 
 test.each(['lf', 'crlf', 'any'] as const)('yields the same lines wherever the bytes are cut: %s', async (endings) => {
   await fc.assert(
-    fc.asyncProperty(input, offsets, async (bytes, cuts) => {
+    fc.property(input, offsets, async (bytes, cuts) => {
       const expected = new TextDecoder().decode(bytes).split(ENDINGS[endings]);
       if (expected.at(-1) === '') expected.pop();
       expect(await Array.fromAsync(splitLines(cutBytes(bytes, cuts), { endings, maxLength: 1000 }))).toEqual(expected);
@@ -32,9 +32,9 @@ test.each(['lf', 'crlf', 'any'] as const)('yields the same lines wherever the by
   );
 });
 
-test('splits long lines without losing text, and exceeds the limit by at most one chunk', () => {
+test('splits long lines without losing text, and exceeds the limit by at most one chunk', async () => {
   const chunks = fc.array(fc.string({ unit: fc.constantFrom('a', 'b', 'é', '\n'), maxLength: 4 }), { size: 'medium' });
-  fc.assert(
+  await fc.assert(
     fc.property(chunks, fc.nat(5), (texts, maxLength) => {
       const splitter = new LineSplitter({ endings: 'lf', maxLength });
       const lines = [...texts.flatMap((text) => push(splitter, text)), ...splitter.end()];

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { jsonErrorPosition, parseJsonOrNull } from '../../../src/base/parse-json.ts';
 
@@ -25,16 +25,16 @@ describe('the position of a syntax error in JSON', () => {
     expect(jsonErrorPosition(text)).toBe(position);
   });
 
-  it('is null for valid JSON', () => {
-    fc.assert(
+  it('is null for valid JSON', async () => {
+    await fc.assert(
       fc.property(fc.json(), fc.constantFrom(0, 2), (text, indent) => {
         expect(jsonErrorPosition(JSON.stringify(JSON.parse(text), null, indent))).toBeNull();
       }),
     );
   });
 
-  it('is found exactly when JSON.parse refuses the text', () => {
-    fc.assert(
+  it('is found exactly when JSON.parse refuses the text', async () => {
+    await fc.assert(
       fc.property(
         fc.json(),
         fc.nat(),

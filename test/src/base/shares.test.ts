@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type ProjectAmount, Shares, withReserve } from '../../../src/base/shares.ts';
 
@@ -48,7 +48,7 @@ describe('a limit that refuses', () => {
     expect(shares.total).toBe(1200);
   });
 
-  it('refuses nothing below the limit, and never exceeds the reserve', () => {
+  it('refuses nothing below the limit, and never exceeds the reserve', async () => {
     const check = (requests: readonly ProjectAmount[]): void => {
       const shares = new Shares();
       for (const request of requests) {
@@ -57,7 +57,7 @@ describe('a limit that refuses', () => {
       }
       expect(shares.total).toBeLessThanOrEqual(withReserve(500));
     };
-    fc.assert(fc.property(holdings, check));
+    await fc.assert(fc.property(holdings, check));
   });
 });
 
@@ -75,13 +75,13 @@ describe('a limit that removes', () => {
     expect([190, 180, 130].map((limit) => lossesOf(held, limit))).toEqual([{}, { a: 10 }, { a: 40, 'c/x': 20 }]);
   });
 
-  it('removes exactly the surplus, in whatever order the projects were counted', () => {
+  it('removes exactly the surplus, in whatever order the projects were counted', async () => {
     const check = (held: readonly ProjectAmount[], limit: number): void => {
       const losses = lossesOf(held, limit);
       const removed = Object.values(losses).reduce((sum, loss) => sum + loss, 0);
       expect(removed).toBe(Math.max(0, sharesOf(...held).total - limit));
       expect(lossesOf(held.toReversed(), limit)).toEqual(losses);
     };
-    fc.assert(fc.property(holdings, fc.nat(1000), check));
+    await fc.assert(fc.property(holdings, fc.nat(1000), check));
   });
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { expandSizeUnit, formatDuration, parseDuration, parseSize } from '../../../src/base/units.ts';
 
@@ -22,8 +22,8 @@ describe('parseDuration', () => {
     expect(() => parseDuration('1s'.repeat(1_000_000))).toThrow(/not a duration/);
   });
 
-  it('parses the output of formatDuration', () => {
-    fc.assert(
+  it('parses the output of formatDuration', async () => {
+    await fc.assert(
       fc.property(fc.nat({ max: 2 ** 45 }), (ms) => {
         expect(parseDuration(formatDuration(ms))).toBe(ms);
       }),

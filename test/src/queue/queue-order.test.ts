@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { QueuedJob } from '../../../src/jobs/job.ts';
 import { submitJob } from '../../../src/jobs/lifecycle.ts';
@@ -34,9 +34,9 @@ function inOrder(lane: Lane): number[] {
 }
 
 describe('SortedRun', () => {
-  it('has the same contents as a sorted list after random insertions and removals, across many chunks', () => {
+  it('has the same contents as a sorted list after random insertions and removals, across many chunks', async () => {
     const key = fc.integer({ min: 0, max: 5_000 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(key, { size: 'max', maxLength: 3_000 }), (keys) => {
         const run = new SortedRun<string>();
         const model = new Set<number>();
@@ -68,10 +68,10 @@ describe('SortedRun', () => {
 });
 
 describe('Lane', () => {
-  it('returns the highest priority first, then the oldest submission, across classes', () => {
+  it('returns the highest priority first, then the oldest submission, across classes', async () => {
     const job = fc.tuple(fc.constantFrom(0, 10, 50, 100), fc.constantFrom(1, 2, 3));
     const jobs = fc.array(job, { maxLength: 60 });
-    fc.assert(
+    await fc.assert(
       fc.property(jobs, fc.func(fc.boolean()), fc.func(fc.nat()), (made, isRemoved, shuffle) => {
         const classes: SharedClasses = new Map();
         const lane = new Lane({ queue: 'default', project: 'default' }, 1, classes);
@@ -88,10 +88,10 @@ describe('Lane', () => {
 });
 
 describe('JobQueue', () => {
-  it('counts jobs by queue and project, and tracks the highest priority of each queue', () => {
+  it('counts jobs by queue and project, and tracks the highest priority of each queue', async () => {
     const job = fc.tuple(fc.constantFrom(0, 10, 50, 100), fc.constantFrom('a', 'b'), fc.constantFrom('p', 'q'));
     const jobs = fc.array(job, { maxLength: 60 });
-    fc.assert(
+    await fc.assert(
       fc.property(jobs, fc.func(fc.boolean()), (made, isRemoved) => {
         const queue = new JobQueue();
         const all = made.map(([priority, name, project], sequence) => queued(sequence, priority, 1, name, project));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { formatConstraint, matches, parseConstraint } from '../../../src/resources/constraint.ts';
 
@@ -31,7 +31,7 @@ describe('parseConstraint', () => {
     );
   });
 
-  it('parses the output of formatConstraint', () => {
+  it('parses the output of formatConstraint', async () => {
     const value = fc.stringMatching(/^[^"]*$/);
     const label = fc.stringMatching(/^[A-Za-z0-9][A-Za-z0-9._/-]{0,20}$/);
     const constraint = fc.record({
@@ -39,7 +39,7 @@ describe('parseConstraint', () => {
       operator: fc.constantFrom('in' as const, 'notIn' as const),
       values: fc.array(value, { minLength: 1, maxLength: 4 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(constraint, (made) => {
         expect(parseConstraint(formatConstraint(made))).toEqual(made);
       }),

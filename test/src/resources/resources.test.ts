@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { demandFromSpec } from '../../../src/jobs/demand.ts';
 import { toResourcesView } from '../../../src/api/views/resources-view.ts';
@@ -28,8 +28,8 @@ describe('demandFromSpec', () => {
 });
 
 describe('resources', () => {
-  it('are unchanged after adding and subtracting the same amount', () => {
-    fc.assert(
+  it('are unchanged after adding and subtracting the same amount', async () => {
+    await fc.assert(
       fc.property(resources, resources, (a, b) => {
         const there = add(a, b);
         const back = subtract(there, b);
@@ -40,8 +40,8 @@ describe('resources', () => {
     );
   });
 
-  it('fit only when each amount does', () => {
-    fc.assert(
+  it('fit only when each amount does', async () => {
+    await fc.assert(
       fc.property(resources, resources, (demand, free) => {
         const parts = [
           demand.cpuMilli <= free.cpuMilli,

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { QueuedJob } from '../../../src/jobs/job.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
@@ -139,13 +139,13 @@ describe('the fair-share order', () => {
     expect(oneByOne(replica, 10, (n) => (n < 100 ? 'a' : 'b')).filter((name) => name === 'b')).toHaveLength(5);
   });
 
-  it('is fair within one job: without its last job, no owner has a larger weighted share than one that still waits', () => {
+  it('is fair within one job: without its last job, no owner has a larger weighted share than one that still waits', async () => {
     const owner = fc.record({ queue: fc.constantFrom('a', 'b', 'c'), project: fc.constantFrom('p', 'q') });
     const job = fc.record({ owner, cpu: fc.constantFrom(0.5, 1, 2) });
     const jobs = fc.array(job, { minLength: 10, maxLength: 80, size: 'max' });
     const weights = fc.tuple(fc.integer({ min: 1, max: 4 }), fc.integer({ min: 1, max: 4 }));
     const largest = 2000;
-    fc.assert(
+    await fc.assert(
       fc.property(jobs, weights, fc.integer({ min: 1, max: 60 }), (made, [a, b], limit) => {
         const replica = machine(1000);
         replica.local(setQueue('a', { weight: a }), setQueue('b', { weight: b }));
@@ -213,10 +213,10 @@ describe('the fair-share order over time', () => {
     fc.record({ processors: fc.integer({ min: 1, max: 8 }) }),
   );
 
-  it('is the documented one after any history, although only what changed is compared again', () => {
+  it('is the documented one after any history, although only what changed is compared again', async () => {
     const steps = fc.array(step, { minLength: 10, maxLength: 60, size: 'max' });
     const decisions = fc.func(fc.constantFrom('serve', 'pass'));
-    fc.assert(
+    await fc.assert(
       fc.property(steps, decisions, fc.integer({ min: 0, max: 2 }), (history, decide, ends) => {
         const replica = machine(4);
         const live = () => [...replica.state.jobs.values()].filter(isLive);

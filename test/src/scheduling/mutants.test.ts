@@ -21,11 +21,11 @@ const PARTS = [
 /** Checks one guarantee of each copy in a single process, because starting one costs more. The seeds are fixed. */
 const PROGRAM = `
   import { join } from 'node:path';
-  const { check } = await import(process.argv[1]);
+  const { assert } = await import(process.argv[1]);
   for (const [folder, breaks] of JSON.parse(process.argv[2])) {
     const { PROMISES, RUNS } = await import(join(folder, 'test/src/scheduling/promises.ts'));
-    const { failed } = check(PROMISES[breaks].holds, { seed: 1, numRuns: RUNS, endOnFailure: true });
-    console.log(failed ? 'found' : 'missed');
+    const checked = assert(PROMISES[breaks].holds, { seed: 1, numRuns: RUNS, endOnFailure: true });
+    console.log(await checked.then(() => 'missed', () => 'found'));
   }
 `;
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { JobId, NodeId } from '../../../src/base/ids.ts';
 import type { LiveJob } from '../../../src/jobs/job.ts';
@@ -223,18 +223,18 @@ function expectAccepted(results: ReturnType<TestReplica['system']>): void {
 }
 
 describe('random nestings on small clusters', () => {
-  it('all run to their end if they need only what can be lent', () => {
+  it('all run to their end if they need only what can be lent', async () => {
     const check = (scenario: Scenario): void => {
       const run = new Run(scenario);
       run.finish();
       expect(run.deadlocks).toBe(0);
     };
-    fc.assert(fc.property(scenarios(fc.constant({})), check), { numRuns: randomRuns(40) });
+    await fc.assert(fc.property(scenarios(fc.constant({})), check), { numRuns: randomRuns(40) });
   });
 
-  it('all become final if they also hold memory and resource groups', () => {
+  it('all become final if they also hold memory and resource groups', async () => {
     const holds = fc.constantFrom({}, {}, { memory: 5 * 2 ** 30 }, { resourceGroup: 'x' }, { resourceGroup: 'y' });
-    fc.assert(
+    await fc.assert(
       fc.property(scenarios(holds), (scenario) => new Run(scenario).finish()),
       { numRuns: randomRuns(40) },
     );

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Incarnation, NodeId } from '../../../src/base/ids.ts';
 import { planOf } from '../../../src/jobs/plan.ts';
@@ -138,7 +138,7 @@ describe('schedule', () => {
     expect(schedule(replica.state, all)).toEqual([]);
   });
 
-  it('returns assignments that apply accepts, and stops only when nothing fits any more', () => {
+  it('returns assignments that apply accepts, and stops only when nothing fits any more', async () => {
     const spec = fc.record({
       priority: fc.constantFrom(10, 50),
       resources: fc.record({
@@ -149,7 +149,7 @@ describe('schedule', () => {
       constraints: fc.constantFrom<string[]>([], ['zone == even']),
     });
     const specs = fc.array(spec, { minLength: 1, maxLength: 60 });
-    fc.assert(
+    await fc.assert(
       fc.property(specs, fc.integer({ min: 1, max: 50 }), fc.nat(), (made, count, seed) => {
         const replica = withRunners(count, 2000);
         replica.system(register(runner(0), I1, amounts({ custom: { license: 2000 } }), { zone: 'even' }));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { JobId, NodeId } from '../../../src/base/ids.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
@@ -497,13 +497,13 @@ describe('in any cluster', () => {
     ...(never ? { retry: 'never' } : {}),
   });
 
-  it('preemption stops only lower priorities, never in vain, and terminates', () => {
+  it('preemption stops only lower priorities, never in vain, and terminates', async () => {
     let preemptions = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 4 }),
         fc.array(spec, { minLength: 4, maxLength: 30, size: 'max' }),
-        fc.infiniteStream(fc.double({ min: 0, max: 0.999, noNaN: true })),
+        fc.iterator(fc.double({ min: 0, max: 0.999, noNaN: true }), { minLength: Infinity }),
         (runners, specs, draws) => {
           const random = () => draws.next().value as number;
           const replica = TestReplica.founded();

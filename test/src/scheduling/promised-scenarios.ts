@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Distribution } from '../../sim/scheduling/distribution.ts';
 import { NO_FAULTS, type Owner, type Scenario, type SizeClass, type View } from '../../sim/scheduling/scenario.ts';
 import { drawWorkload, type Workload } from '../../sim/scheduling/workload.ts';

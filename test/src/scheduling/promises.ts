@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { isDeepStrictEqual } from 'node:util';
 import type { QueuedJob } from '../../../src/jobs/job.ts';
 import { matches } from '../../../src/resources/constraint.ts';
@@ -23,7 +23,7 @@ import { alike, anything, byPriority, LONGEST_MS, oneBig, SLOTS } from './promis
 /** The guarantees in docs/internals/scheduling.md, as properties of whole runs of the simulator. */
 export interface SchedulingPromise {
   readonly name: string;
-  readonly holds: fc.IProperty<[Workload]>;
+  readonly holds: fc.Property<[Workload]>;
 }
 
 /** The documented values. They are repeated here so that a change of the sources breaks a guarantee. */

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { NodeId } from '../../../src/base/ids.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
@@ -79,14 +79,14 @@ describe('a big job among a stream of small ones', () => {
     expect(crowd.endsUntilPlaced(100)).toBe(null);
   });
 
-  it('gets a runner before all jobs have ended that were running when it had waited for long', () => {
+  it('gets a runner before all jobs have ended that were running when it had waited for long', async () => {
     const owners = fc.constantFrom<Partial<JobSpec>>({}, { project: 'other' }, { queue: 'other' }, { priority: 10 });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 12 }),
         fc.constantFrom(2, 3, 4),
         owners,
-        fc.infiniteStream(fc.double({ min: 0, max: 0.999, noNaN: true })),
+        fc.iterator(fc.double({ min: 0, max: 0.999, noNaN: true }), { minLength: Infinity }),
         (runners, cpu, small, draws) => {
           const crowd = new Crowd(runners, small, () => draws.next().value as number);
           crowd.replica.local(submit(crowd.big, ofSize(cpu)));

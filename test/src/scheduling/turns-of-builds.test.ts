@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { QueuedJob } from '../../../src/jobs/job.ts';
 import type { JobSpec } from '../../../src/jobs/spec.ts';
@@ -145,8 +145,8 @@ describe('the builds of a project', () => {
     expect([4, 5, 6, 8].map(aheadOf)).toEqual([5, 1, 2, 8]);
   });
 
-  it('start every job once on a machine where not all fit', () => {
-    fc.assert(
+  it('start every job once on a machine where not all fit', async () => {
+    await fc.assert(
       fc.property(fc.array(anyJob, { maxLength: 30, size: 'max' }), (specs) => {
         const machine = new Machine(5);
         machine.submit(...specs);
@@ -161,8 +161,8 @@ describe('the builds of a project', () => {
     );
   });
 
-  it('start every job once, and in the same order whether there is one round or many', () => {
-    fc.assert(
+  it('start every job once, and in the same order whether there is one round or many', async () => {
+    await fc.assert(
       fc.property(fc.array(anyJob, { maxLength: 30, size: 'max' }), (specs) => {
         const atOnce = new Machine(64);
         const oneByOne = new Machine(64);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { BLOB_KINDS, NAME_KINDS, type SpaceKind } from '../../../src/space/kinds.ts';
 import { type Age, chooseLosses, type SpaceHolding, type Pressure } from '../../../src/space/rule.ts';
@@ -81,7 +81,7 @@ it('spares replaced images if the write would be refused all the same', () => {
   expect(losses({ 'a replacedImages last': 50, 'b logs recent': 1 }, 51)).toEqual({ 'a replacedImages last': 50 });
 });
 
-it('always finds a loss while there is one, and never takes more than is held or wanted', () => {
+it('always finds a loss while there is one, and never takes more than is held or wanted', async () => {
   const holding = fc.record({
     project: fc.constantFrom('*', 'a', 'a/b', 'c', 'd/1/2/3/4/5/6/7/8', 'd/1/2/3/4/5/6/7/9'),
     kind: fc.constantFrom(...BLOB_KINDS, ...NAME_KINDS),
@@ -91,7 +91,7 @@ it('always finds a loss while there is one, and never takes more than is held or
   const holdings = fc.uniqueArray(holding, {
     selector: ({ project, kind, age }: SpaceHolding) => project + kind + age,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(holdings, fc.integer({ min: 1, max: 300 }), fc.nat(50), (held, bytes, quota) => {
       const chosen = chooseLosses(held, {
         bytes,

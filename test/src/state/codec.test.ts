@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Packr } from 'msgpackr';
 import { describe, expect, it } from 'vitest';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
@@ -133,12 +133,12 @@ describe('proposals and entries', () => {
     expect(() => decodeEntry(Uint8Array.from([...entry, 0]))).toThrow(code('corrupt'));
   });
 
-  it('are either read or refused, whatever the bytes', () => {
+  it('are either read or refused, whatever the bytes', async () => {
     const entry = encodeEntry({ at: START, proposals: [proposal] });
     const flips = fc.array(fc.tuple(fc.nat({ max: entry.length - 1 }), fc.integer({ min: 0, max: 255 })), {
       minLength: 1,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(flips, (changes) => {
         const bytes = Uint8Array.from(entry);
         for (const [at, value] of changes) bytes[at] = value;

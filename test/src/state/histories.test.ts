@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { FINAL_STATES, waitsForDependencies } from '../../../src/jobs/job.ts';
 import type { ChangeEvent } from '../../../src/state/tables/change-event.ts';
@@ -66,27 +66,27 @@ describe('any history', () => {
   it(
     'keeps two replicas equal, one of them reloaded now and then, and every invariant, and all jobs end',
     { timeout: 300_000 },
-    () => {
-      fc.assert(
+    async () => {
+      await fc.assert(
         fc.property(steps, (history) => void play(history)),
         { numRuns: randomRuns(100) },
       );
     },
   );
 
-  it('gives pipelines and test runs only states that their jobs allow', { timeout: 300_000 }, () => {
-    fc.assert(
+  it('gives pipelines and test runs only states that their jobs allow', { timeout: 300_000 }, async () => {
+    await fc.assert(
       fc.property(stepsWithPipelines, (history) => void play(history)),
       { numRuns: randomRuns(40) },
     );
   });
 
-  it('reaches the states of pipelines and test runs', { timeout: 300_000 }, () => {
+  it('reaches the states of pipelines and test runs', { timeout: 300_000 }, async () => {
     const missing = new Set([
       ...['manual', 'success', 'canceled', 'removed'].map((status) => `pipeline ${status}`),
       ...['passed', 'interrupted', 'lost', 'removed'].map((state) => `test run ${state}`),
     ]);
-    for (const history of fc.sample(stepsWithPipelines, { seed: 4, numRuns: 30 })) {
+    for (const history of await fc.sample(stepsWithPipelines, { seed: 4, numRuns: 30 })) {
       for (const change of play(history)) missing.delete(change);
       if (missing.size === 0) break;
     }
@@ -113,9 +113,9 @@ describe('any history', () => {
     expect(seen).toEqual(expect.arrayContaining(['firing buffered', 'the time is set back']));
   });
 
-  it("reaches every change of a job's state", { timeout: 300_000 }, () => {
+  it("reaches every change of a job's state", { timeout: 300_000 }, async () => {
     const missing = new Set([...FINAL_STATES.map((state) => `becomes ${state}`), ...TRANSITIONS]);
-    for (const history of fc.sample(steps, { seed: 4, numRuns: 300 })) {
+    for (const history of await fc.sample(steps, { seed: 4, numRuns: 300 })) {
       for (const change of play(history)) missing.delete(change);
       if (missing.size === 0) break;
     }

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import { PROJECT_SCOPES } from '../../../src/access/grants.ts';
@@ -7,7 +7,7 @@ import type { Command } from '../../../src/state/proposal.ts';
 import { COMMANDS } from '../../support/state-layers.ts';
 import { bearer, createToken, groupId, jobId, LOCAL, TestReplica } from '../builders.ts';
 
-it('applies any proposal to its end, whatever its commands contain', () => {
+it('applies any proposal to its end, whatever its commands contain', async () => {
   const replica = TestReplica.withRunner();
   const limits = { queues: ['q'], images: ['p/*'], secrets: ['S*'], pools: ['gpu'] };
   const grants = [{ projects: ['p', 'p/*'], scopes: PROJECT_SCOPES, ...limits }];
@@ -71,7 +71,7 @@ it('applies any proposal to its end, whatever its commands contain', () => {
     fc.tuple(kind, fields).map(([name, rest]) => ({ ...rest, kind: name })),
   );
   const principal = fc.constantFrom(SYSTEM, LOCAL, bearer('t'), bearer('limited'));
-  fc.assert(
+  await fc.assert(
     fc.property(principal, fc.array(command, { maxLength: 4 }), (by, commands) => {
       const results = replica.propose(by, commands as Command[]);
       expect(results).toHaveLength(commands.length);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { SYSTEM } from '../../../src/access/auth.ts';
 import type { Proposal } from '../../../src/state/proposal.ts';
@@ -73,8 +73,8 @@ describe('a repeated proposal', () => {
 });
 
 describe('what is remembered of a proposer', () => {
-  it('distinguishes new from repeated proposals in any order', () => {
-    fc.assert(
+  it('distinguishes new from repeated proposals in any order', async () => {
+    await fc.assert(
       fc.property(fc.uniqueArray(fc.integer({ min: 1, max: 60 })), fc.func(fc.boolean()), (sequences, refuses) => {
         let record: ProposerRecord | undefined;
         for (const sequence of sequences) {

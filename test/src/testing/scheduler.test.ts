@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   adaptive,
@@ -368,9 +368,9 @@ describe('a batch without results', () => {
     expect(play('a', { lostRetries: 1 }, () => lost)).toMatchObject({ log: '0a 0a', verdicts: 'notRun' });
   });
 
-  it('never loses or fails a test, whatever happens to batches', () => {
+  it('never loses or fails a test, whatever happens to batches', async () => {
     const fault = fc.record({ end: fc.constantFrom('lost', 'timedOut', 'exited', 'stopped'), done: fc.nat(5) });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fault, { maxLength: 20 }), fc.integer({ min: 1, max: 9 }), (faults, size) => {
         const { cases } = play(
           'abcdefghi',
@@ -420,13 +420,13 @@ describe('the tests of a unit', () => {
     });
   });
 
-  it('each get a verdict, and no failure is lost, whatever happens to batches', () => {
+  it('each get a verdict, and no failure is lost, whatever happens to batches', async () => {
     const fault = fc.record({
       end: fc.constantFrom('lost', 'timedOut', 'exited', 'stopped'),
       done: fc.nat(5),
       isNamed: fc.boolean(),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fault, { maxLength: 12 }), fc.boolean(), fc.nat(2), (faults, sharesProcess, retries) => {
         const { cases, conclusion } = play('', { tests, sharesProcess, retries, lostRetries: 20 }, (ids, batch) => {
           const { end = 'exited', done = ids.length, isNamed = false } = faults[batch] ?? {};

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seeded } from '../../raft/support/seeded.ts';
 import { isLinearizableByTrying } from './brute-force.ts';
@@ -29,7 +29,7 @@ const small = fc.record({
 });
 
 describe('histories of an atomic register', () => {
-  it('are accepted, whichever operations were delayed or never answered', () => {
+  it('are accepted, whichever operations were delayed or never answered', async () => {
     const large = fc.record({
       seed: fc.nat(),
       clients: fc.integer({ min: 1, max: 8 }),
@@ -38,7 +38,7 @@ describe('histories of an atomic register', () => {
       values: fc.integer({ min: 1, max: 5 }),
       unknown: fc.constantFrom(0, 0.02),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(large, (shape) => {
         expect(checkLinearizable(REGISTERS, run(shape)).kind).toBe('linearizable');
       }),
@@ -46,9 +46,9 @@ describe('histories of an atomic register', () => {
     );
   });
 
-  it('get the same verdict as from brute force when responses are changed', () => {
+  it('get the same verdict as from brute force when responses are changed', async () => {
     const seen = { linearizable: 0, violation: 0, unknown: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(small, fc.nat(), (shape, seed) => {
         const history = changeAnswers(run(shape), seeded(seed));
         const { kind } = checkLinearizable(REGISTERS, history);
@@ -60,7 +60,7 @@ describe('histories of an atomic register', () => {
     expect(Math.min(seen.linearizable, seen.violation), 'both verdicts are among them').toBeGreaterThan(300);
   });
 
-  it('get the same verdict as from brute force when they are entirely random', () => {
+  it('get the same verdict as from brute force when they are entirely random', async () => {
     const seen = { linearizable: 0, violation: 0, unknown: 0 };
     const made = fc
       .array(
@@ -76,7 +76,7 @@ describe('histories of an atomic register', () => {
         { minLength: 1, maxLength: 6 },
       )
       .map((list) => list.map((made, client) => makeUp(client, made)));
-    fc.assert(
+    await fc.assert(
       fc.property(made, (history) => {
         const { kind } = checkLinearizable(REGISTERS, history);
         seen[kind] += 1;

@@ -48,7 +48,9 @@ export async function advance({ run, start, changes, onState }: AdvanceOptions):
     const state = run.state();
     onState?.(state);
     const obsolete = obsoleteJobs(state).filter((id) => !cancelled.has(id));
-    await forEachWithRetry(obsolete, async (id) => void (await run.cancelJob(id)));
+    await forEachWithRetry(obsolete, async (id) => {
+      await run.cancelJob(id);
+    });
     for (const id of obsolete) cancelled.add(id);
     await withdrawOvertakenDeployments(run, state, ordered);
     const due = dueJobs(state, run.record.played);

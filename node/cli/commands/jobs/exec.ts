@@ -142,7 +142,9 @@ async function showOutput({ stdout, stderr }: CommandContext, session: ExecSessi
  * terminal. The terminal is also restored when the process exits.
  */
 function enterRawMode({ stdin, stdout, onExit }: CommandContext, onResize: () => void): () => void {
-  const leaveRaw = (): void => void (stdin.isTTY === true && stdin.setRawMode?.(false));
+  const leaveRaw = (): void => {
+    if (stdin.isTTY === true) stdin.setRawMode?.(false);
+  };
   const undo = [stdout.onResize(onResize), onExit(leaveRaw), leaveRaw];
   if (stdin.isTTY === true) {
     stdin.setRawMode?.(true);

@@ -144,7 +144,7 @@ async function certificatesIn(file: string | undefined): Promise<string | undefi
   if (file === undefined) return undefined;
   const text = await readSmallFile(file, FILE_BYTES_MAX, 'the file of --ca');
   try {
-    void new X509Certificate(text);
+    new X509Certificate(text);
     return text;
   } catch {
     throw new UsageError(`--ca: ${file} contains no certificate in PEM`, HELP);

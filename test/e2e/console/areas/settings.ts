@@ -26,14 +26,13 @@ export const area: Area<void> = {
         spec: { name: HOSTILE, command: ['./report.sh', '--all'], project, queue: 'releases' },
       }),
     ]);
+    const { token: readerToken } = await reader(admin);
     await Promise.all([
       team.schedules.trigger('annual-report'),
       ...['scanner', 'labels', 'inventory'].map((name) =>
         admin.jobs.submit({ name: `release ${name}`, command: ['true'], project: 'warehouse', queue: 'releases' }),
       ),
-      expect(
-        new QuorateClient({ urls: [url], token: (await reader(admin)).token }).queues.reset('reports'),
-      ).rejects.toThrow('scope'),
+      expect(new QuorateClient({ urls: [url], token: readerToken }).queues.reset('reports')).rejects.toThrow('scope'),
     ]);
   },
   pages: () => [

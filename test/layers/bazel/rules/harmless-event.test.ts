@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { harmlessEvent } from '../../../../layers/bazel/rules/harmless-event.ts';
 import { at, bytesOf, eventsWith, type Field } from './event-bytes.ts';
@@ -108,13 +108,13 @@ describe('the harmless part of a build event', () => {
     ['the code of a failure', at([14, 6, 123, 1], 4)],
   ])('has %s', (_, event) => expectKept(event));
 
-  it('is found for any bytes, and is not changed by a second pass', () => {
+  it('is found for any bytes, and is not changed by a second pass', async () => {
     const samples = eventsWith('hunter2-hunter2').map((event) => bytesOf(event));
     const changes = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 3 });
     const mutated = fc.tuple(fc.constantFrom(...samples), changes).map(([sample, bytes]) => {
       return bytes.reduce((event, [place, byte]) => event.with(place % event.length, byte), sample);
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(fc.uint8Array(), mutated), (event) => {
         const kept = harmless(event);
         if (kept !== null) expect(harmless(kept)).toEqual(kept);

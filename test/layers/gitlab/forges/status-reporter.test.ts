@@ -30,7 +30,9 @@ function leader() {
     replica: {
       state: replica.state,
       propose: async (_: unknown, commands: Command[]) => replica.system(...commands),
-      barrier: async () => void (isDeposed && leadership.abort()),
+      barrier: async () => {
+        if (isDeposed) leadership.abort();
+      },
     },
     monotonicNow: () => now,
     logger: { warn: () => undefined },

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chmod, mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { INITIAL_FRAMED_READING, readFramedLog } from '../../../../layers/gitlab/runner-api/translation/framed-log.ts';
 import type { ProtocolVariable } from '../../../../layers/gitlab/runner-api/translation/script.ts';
@@ -160,25 +160,28 @@ describe.each(['sh', 'bash'])('the script of a job in %s', (shell) => {
 });
 
 describe('a log with frames', () => {
-  it.each(['jobs-17.5', 'jobs-19.4'])('has only the output among the messages of %s, however it is divided', (file) => {
-    const { body } = recorded(file, 'script').find(({ request }) => request.method === 'PATCH')?.request ?? {};
-    const frames = [
-      BEGIN,
-      frame('stdout', 0, 'one\xff'),
-      frame('stderr', 0, `two${MARK}`),
-      frame('stdout', 0, 'one\xff'),
-      frame('stdout', 1, `01${MARK.slice(0, 5)}`),
-      frame('stdout', 2, `${MARK.slice(5)}later`),
-    ];
-    const log = (body as string).replace(/^(.*)a=1 b=two\n/m, (_, time: string) => time + frames.join(time));
-    fc.assert(
-      fc.property(fc.array(fc.nat({ max: log.length }), { maxLength: 20 }), (cuts) => {
-        const places = [0, ...cuts.toSorted((a, b) => a - b), log.length];
-        const parts = places.slice(1).map((end, i) => log.slice(places[i], end));
-        expect(read(...parts)).toEqual({ stdout: 'one\xff01', stderr: 'two' });
-      }),
-    );
-  });
+  it.each(['jobs-17.5', 'jobs-19.4'])(
+    'has only the output among the messages of %s, however it is divided',
+    async (file) => {
+      const { body } = recorded(file, 'script').find(({ request }) => request.method === 'PATCH')?.request ?? {};
+      const frames = [
+        BEGIN,
+        frame('stdout', 0, 'one\xff'),
+        frame('stderr', 0, `two${MARK}`),
+        frame('stdout', 0, 'one\xff'),
+        frame('stdout', 1, `01${MARK.slice(0, 5)}`),
+        frame('stdout', 2, `${MARK.slice(5)}later`),
+      ];
+      const log = (body as string).replace(/^(.*)a=1 b=two\n/m, (_, time: string) => time + frames.join(time));
+      await fc.assert(
+        fc.property(fc.array(fc.nat({ max: log.length }), { maxLength: 20 }), (cuts) => {
+          const places = [0, ...cuts.toSorted((a, b) => a - b), log.length];
+          const parts = places.slice(1).map((end, i) => log.slice(places[i], end));
+          expect(read(...parts)).toEqual({ stdout: 'one\xff01', stderr: 'two' });
+        }),
+      );
+    },
+  );
 
   it('is read and masked by a node that did not give out the job', async () => {
     const { n, job, restart, end, log } = await givenJob();

@@ -58,7 +58,9 @@ describe('the journal of the bucket', () => {
   it('reaches the other members without requests to the bucket', async () => {
     const cluster = await BucketCluster.start({ members: ['a', 'b', 'c'] });
     const keys: string[] = [];
-    cluster.bucket.beforeRequest = ({ method, key }) => void (method === 'get' && keys.push(key));
+    cluster.bucket.beforeRequest = ({ method, key }) => {
+      if (method === 'get') keys.push(key);
+    };
     await cluster.store(BLOBS);
     expect(keys.filter((key) => key.includes('/catalog/'))).toEqual([]);
   });

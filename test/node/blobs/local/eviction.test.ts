@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { BLOB_LIMITS, type BlobLimits } from '../../../../node/blobs/bytes/limits.ts';
 import { buildCacheAccount, logsAccount } from '../../../../node/blobs/local/stored-keeping.ts';
@@ -122,7 +122,7 @@ it('frees the required space if possible, and never evicts what must stay', asyn
   });
   const plans = fc.array(planned, { minLength: 1, maxLength: 30 });
   await fc.assert(
-    fc.asyncProperty(plans, fc.integer({ min: 1, max: 20 }), fc.nat(30), async (plan, count, quickSurveyBlobs) => {
+    fc.property(plans, fc.integer({ min: 1, max: 20 }), fc.nat(30), async (plan, count, quickSurveyBlobs) => {
       const having = (fate: string): number[] => [...plan.keys()].filter((at) => plan[at]!.fate === fate);
       const mayEvict = async (names: readonly BlobName[]) => {
         // A new job arrives while the other members are asked.

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   BadFrame,
@@ -33,8 +33,8 @@ const frame = fc.oneof(
 );
 
 describe('frames on a stream', () => {
-  test('are decoded as they were encoded, however the stream is divided', () => {
-    fc.assert(
+  test('are decoded as they were encoded, however the stream is divided', async () => {
+    await fc.assert(
       fc.property(fc.array(frame, { maxLength: 12 }), fc.array(fc.nat(3000), { maxLength: 80 }), (frames, sizes) => {
         const whole = Buffer.concat(frames.map(prefixLength));
         expect(decode(cut(whole, sizes)).map(hex)).toEqual(frames.map(hex));

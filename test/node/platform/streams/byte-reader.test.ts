@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ByteReader, readAtMost } from '../../../../node/platform/streams/byte-reader.ts';
 import { cutBytes } from '../../../support/cut-bytes.ts';
@@ -8,7 +8,7 @@ const offsets = fc.array(fc.nat(), { maxLength: 20 });
 
 test('read returns all bytes in portions of at most the requested size', async () => {
   await fc.assert(
-    fc.asyncProperty(content, offsets, fc.integer({ min: 1, max: 50 }), async (bytes, cuts, maxBytes) => {
+    fc.property(content, offsets, fc.integer({ min: 1, max: 50 }), async (bytes, cuts, maxBytes) => {
       const reader = new ByteReader(cutBytes(bytes, cuts));
       const parts: Buffer[] = [];
       for (let part = await reader.read(maxBytes); part !== null; part = await reader.read(maxBytes)) parts.push(part);
@@ -20,7 +20,7 @@ test('read returns all bytes in portions of at most the requested size', async (
 
 test('readExactly and rest return the same bytes wherever the stream is cut', async () => {
   await fc.assert(
-    fc.asyncProperty(content, offsets, fc.array(fc.nat(40)), async (bytes, cuts, counts) => {
+    fc.property(content, offsets, fc.array(fc.nat(40)), async (bytes, cuts, counts) => {
       const reader = new ByteReader(cutBytes(bytes, cuts));
       let at = 0;
       for (const count of counts) {

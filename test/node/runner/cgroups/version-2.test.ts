@@ -383,7 +383,9 @@ test('all processes of a group are killed at once, also those that fork', needs(
   const main = { prefix: `${unified}/quorate-test-${SELF}-`, own: unified ?? '' };
   const place = { version: CGROUP_V2, main, controllers: new Map() };
   const group = new ControlGroup(GROUP_FILES, place, { name: '1', processes: 10, memory: 'later' });
-  onTestFinished(() => void (group.remove() || rmdirSync(`${main.prefix}1`)));
+  onTestFinished(() => {
+    if (!group.remove()) rmdirSync(`${main.prefix}1`);
+  });
   group.enter();
   const forking = 'while :; do setsid -f sleep 0.2; sleep 0.01; done';
   const child = spawn('sh', ['-c', forking], { stdio: 'ignore' });

@@ -77,7 +77,9 @@ test('the thread serves a runner process of 0.3 that starts it after an upgrade'
   const folder = join(await tempFolder(), 'gathered');
   mkdirSync(join(folder, '0'), { recursive: true });
   const thread = new Worker(PROGRAM);
-  onTestFinished(async () => void (await thread.terminate()));
+  onTestFinished(async () => {
+    await thread.terminate();
+  });
   thread.postMessage(folder, []);
   expect(await once(thread, 'message')).toEqual([{ folder, errors: [] }]);
   expect(existsSync(folder)).toBe(false);

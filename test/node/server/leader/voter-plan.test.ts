@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { quorumMargin } from '../../../../node/server/cluster/quorum-margin.ts';
 import { planVoters, type VoterPicture } from '../../../../node/server/leader/voter-plan.ts';
@@ -151,8 +151,8 @@ describe('any plan', () => {
       behind: behind.join(''),
     }));
 
-  it('keeps a live majority of the voters, also in each half of a joint configuration', () => {
-    fc.assert(
+  it('keeps a live majority of the voters, also in each half of a joint configuration', async () => {
+    await fc.assert(
       fc.property(some, (drawn) => {
         const { configuration, isAlive } = picture(drawn);
         const plan = planVoters(picture(drawn));
@@ -164,8 +164,8 @@ describe('any plan', () => {
     );
   });
 
-  it('is finite: after a number of changes nothing is left to do', () => {
-    fc.assert(
+  it('is finite: after a number of changes nothing is left to do', async () => {
+    await fc.assert(
       fc.property(some, (drawn) => {
         let { configuration } = picture(drawn);
         for (let steps = 0; steps < 20; steps += 1) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { decodeJoinToken, encodeJoinToken, type JoinToken } from '../../../../node/server/p2p/join-token.ts';
 import { Rejection } from '../../../../src/base/errors.ts';
@@ -56,9 +56,9 @@ describe('a join token', () => {
     }
   });
 
-  test('that is any other text is refused', () => {
-    fc.assert(fc.property(fc.string(), (text) => void rejectionOf(text)));
-    fc.assert(fc.property(fc.base64String(), (text) => void rejectionOf(`qj1_${text}`)));
+  test('that is any other text is refused', async () => {
+    await fc.assert(fc.property(fc.string(), (text) => void rejectionOf(text)));
+    await fc.assert(fc.property(fc.base64String(), (text) => void rejectionOf(`qj1_${text}`)));
   });
 
   test('with an invalid address is refused', () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { decodeMessage, encodeMessage } from '../../../../node/server/p2p/raft-codec.ts';
 import type { Configuration, Entry, Message, NodeId } from '../../../../raft/types.ts';
@@ -107,8 +107,8 @@ function normal(value: Message | null): unknown {
 
 describe('the codec of Raft messages', () => {
   for (const [kind, arbitrary] of Object.entries(messages)) {
-    test(`round-trips ${kind}`, () => {
-      fc.assert(
+    test(`round-trips ${kind}`, async () => {
+      await fc.assert(
         fc.property(arbitrary, (original) => {
           expect(normal(decodeMessage(encodeMessage(original)))).toEqual(normal(original));
         }),
@@ -117,8 +117,8 @@ describe('the codec of Raft messages', () => {
     });
   }
 
-  test('returns null for truncated frames and for trailing bytes', () => {
-    fc.assert(
+  test('returns null for truncated frames and for trailing bytes', async () => {
+    await fc.assert(
       fc.property(message, fc.nat(), (original, at) => {
         const frame = encodeMessage(original);
         expect(decodeMessage(frame.subarray(0, at % frame.length))).toBeNull();
@@ -127,9 +127,9 @@ describe('the codec of Raft messages', () => {
     );
   });
 
-  test('never throws for any bytes', () => {
-    fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), (frame) => void decodeMessage(frame)));
-    fc.assert(
+  test('never throws for any bytes', async () => {
+    await fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), (frame) => void decodeMessage(frame)));
+    await fc.assert(
       fc.property(message, fc.nat(), fc.nat(255), (original, at, value) => {
         const frame = Buffer.from(encodeMessage(original));
         frame[at % frame.length] = value;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { rm } from 'node:fs/promises';
 import { expect, it } from 'vitest';
 import { Applier, type ApplierListener, loadState } from '../../../../node/server/replica/applier.ts';
@@ -136,7 +136,7 @@ async function load(store: StateStore) {
 
 it('members that apply the same log have equal digests, however they write and load their state', async () => {
   await fc.assert(
-    fc.asyncProperty(steps, async (history) => {
+    fc.property(steps, async (history) => {
       const log = logOf(history);
       const [steady, restless] = await Promise.all([Member.open(), Member.open()]);
       steady.apply(log);

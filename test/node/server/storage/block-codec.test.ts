@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Entry, NodeId } from '../../../../raft/types.ts';
 import {
@@ -30,8 +30,8 @@ const entries = fc
   .map(({ first, contents }) => contents.map(([rest, term], at): Entry => ({ ...rest, term, index: first + at })));
 
 describe('encoded entries', () => {
-  test('decode to the original values', () => {
-    fc.assert(
+  test('decode to the original values', async () => {
+    await fc.assert(
       fc.property(entries, (list) => {
         expect(decodeEntries(encodeEntries(list))).toEqual(list);
       }),
@@ -45,8 +45,8 @@ describe('encoded entries', () => {
     }
   });
 
-  test('are decoded or refused with a code for any bytes', () => {
-    fc.assert(
+  test('are decoded or refused with a code for any bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), fc.boolean(), (bytes, asVersion1) => {
         if (asVersion1 && bytes.length > 0) bytes[0] = 1;
         try {
@@ -74,8 +74,8 @@ describe('encoded entries', () => {
     expect(entry?.kind === 'data' && entry.data.buffer).toBe(bytes.buffer);
   });
 
-  test('have the predicted size', () => {
-    fc.assert(
+  test('have the predicted size', async () => {
+    await fc.assert(
       fc.property(entries, (list) => {
         const predicted = list.reduce((sum, entry) => sum + entryBytes(entry), 0);
         expect(encodeEntries(list).length - encodeEntries([]).length).toBe(predicted);

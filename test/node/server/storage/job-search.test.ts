@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Replica } from '../../../../node/server/replica/replica.ts';
 import { JobStore, type ListQuery } from '../../../../node/server/service/jobs/job-store.ts';
@@ -71,7 +71,9 @@ test('a list with any filter has the same jobs as one that reads all jobs', asyn
     labels: maybe<Record<string, string>>(...labels),
     group: maybe(GROUP),
   });
-  const samples = fc.sample(fc.tuple(fields, fc.constantFrom(...states), fc.constantFrom(...runners)), 200);
+  const samples = await fc.sample(fc.tuple(fields, fc.constantFrom(...states), fc.constantFrom(...runners)), {
+    numRuns: 200,
+  });
   const jobs = samples.map(([spec, state, runner], n) => jobWith(n, omitUndefined(spec), state, runner));
   const store = await storeWith(jobs);
   const fewLive = liveAmong(jobs);
@@ -96,7 +98,7 @@ test('a list with any filter has the same jobs as one that reads all jobs', asyn
   });
   const grants = maybe([], ['a'], ['a/*'], ['default', 'ab', 'a/b/*'], ['a/b/c/d/e/*'], ['a*']);
   await fc.assert(
-    fc.asyncProperty(filters, grants, listings, async (filter, granted, listing) => {
+    fc.property(filters, grants, listings, async (filter, granted, listing) => {
       const search = { filter, ...(granted && { projects: granted }) };
       expect(await listAll(store, search, listing)).toEqual(await listAll(withoutIndex, search, listing));
     }),

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { cp, mkdir, readFile, readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { openLogStore } from '../../../../node/server/storage/log-store.ts';
 import { damage, damaged } from './damage.ts';
@@ -32,7 +32,7 @@ describe('a damaged write-ahead log', () => {
     async () => {
       const history = fc.array(steps, { minLength: 2, maxLength: 25 });
       await fc.assert(
-        fc.asyncProperty(history, fc.array(damage, { minLength: 4, maxLength: 4 }), async (list, damages) => {
+        fc.property(history, fc.array(damage, { minLength: 4, maxLength: 4 }), async (list, damages) => {
           const folder = await newFolder();
           const states = await live(folder, list);
           for (const each of damages) {

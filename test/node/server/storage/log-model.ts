@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { PersistRequest } from '../../../../raft/effects.ts';
 import type { Entry, HardState, SnapshotMeta } from '../../../../raft/types.ts';
 import type { LogStore } from '../../../../node/server/storage/ports.ts';

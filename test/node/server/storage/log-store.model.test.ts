@@ -1,5 +1,5 @@
 import { rm } from 'node:fs/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { openLogStore } from '../../../../node/server/storage/log-store.ts';
 import { EMPTY_MODEL, makeCall, steps, takeStep } from './log-model.ts';
@@ -16,7 +16,7 @@ test(
   async () => {
     const moves = fc.array(move, { minLength: 1, maxLength: 30 });
     await fc.assert(
-      fc.asyncProperty(moves, async (list) => {
+      fc.property(moves, async (list) => {
         const folder = await newFolder();
         let store = await openLogStore(folder);
         let model = EMPTY_MODEL;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
@@ -125,7 +125,7 @@ describe('a received snapshot', () => {
       fc.uint8Array({ minLength: 1, maxLength: 9 }).map((extra) => Buffer.concat([bytes, extra])),
     );
     await fc.assert(
-      fc.asyncProperty(broken, fc.integer({ min: 1, max: 400 }), async (wrong, size) => {
+      fc.property(broken, fc.integer({ min: 1, max: 400 }), async (wrong, size) => {
         const error: unknown = await inbox.receive(cutInto(wrong, size)).catch((reason: unknown) => reason);
         expect(['corrupt', 'wrongVersion']).toContain((error as { code?: string }).code);
         expect(await readdir(folder)).toEqual(['state-1']);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { JobsAmong } from '../../../../node/server/storage/ports.ts';
 import { FINAL_STATES, isFinal, type Job, keptUntil } from '../../../../src/jobs/job.ts';
 import type { StateRecord } from '../../../../src/state/tables/tables.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
@@ -22,7 +22,7 @@ test(
   'after any sequence of writes, flushes and restarts, the store contains the same as a simple map',
   async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(move, { minLength: 1, maxLength: 25 }), async (moves) => {
+      fc.property(fc.array(move, { minLength: 1, maxLength: 25 }), async (moves) => {
         const folder = await newFolder();
         let store = await openStateStore(folder);
         let model: StateModel = new Map();
@@ -64,7 +64,7 @@ describe('damage to unsynced writes', () => {
       let older = 0;
       const history = fc.array(fc.tuple(changes, fc.nat(9)), { minLength: 2, maxLength: 25 });
       await fc.assert(
-        fc.asyncProperty(history, fc.array(damage, { minLength: 4, maxLength: 4 }), async (list, damages) => {
+        fc.property(history, fc.array(damage, { minLength: 4, maxLength: 4 }), async (list, damages) => {
           const folder = await newFolder();
           const { states, flushed } = await live(folder, list);
           for (const each of damages) {

@@ -105,7 +105,8 @@ describe('a command whose connections are cut', () => {
 
   it('continues at another member when its own stops', async () => {
     const { exec, members } = await cluster();
-    await Promise.all([expectCopy(await exec()), members[0].server.close()]);
+    const session = await exec();
+    await Promise.all([expectCopy(session), members[0].server.close()]);
   });
 
   it('ends when its client closes it, even if that message is lost', async () => {

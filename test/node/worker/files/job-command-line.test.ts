@@ -9,7 +9,9 @@ import { makeTempFolder } from '../../../support/temp-folder.ts';
 async function setUp() {
   const temp = await makeTempFolder('command-line');
   onTestFinished(() => temp.remove());
-  const install = vi.fn(async (folder: string): Promise<void> => void (await mkdir(folder, { recursive: true })));
+  const install = vi.fn(async (folder: string): Promise<void> => {
+    await mkdir(folder, { recursive: true });
+  });
   const warnings = new NodeWarnings(pino({ level: 'silent' }));
   const commandLine = new JobCommandLine({ install, warnings }, { dataDir: temp.path });
   return { commandLine, install, warnings, folder: join(temp.path, 'runner/command-line') };

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { type ExplanationView, toExplanationView } from '../../../../src/api/views/explanation-view.ts';
 import { describeExplanation, withShortIds } from '../../../../src/api/wording/describe-explanation.ts';
@@ -63,7 +63,7 @@ function answerTo({ runners, cpu, gpu, restriction }: Situation): readonly [answ
   ];
 }
 
-it('answers in the first line, and its figures and advice agree with that', () => {
+it('answers in the first line, and its figures and advice agree with that', async () => {
   const seen = new Set<string>();
   const agrees = (situation: Situation): void => {
     const explanation = explainIn(situation);
@@ -83,7 +83,7 @@ it('answers in the first line, and its figures and advice agree with that', () =
     for (const [, wanted, most] of text.matchAll(/(\d+) [CG]PUs.*(?:at most|more than) (\d+)/g))
       expect(Number(most), text).toBeLessThan(Number(wanted));
   };
-  fc.assert(fc.property(situations, agrees), { numRuns: 300, seed: 1 });
+  await fc.assert(fc.property(situations, agrees), { numRuns: 300, seed: 1 });
   expect(seen.size).toBe(11);
 });
 

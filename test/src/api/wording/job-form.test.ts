@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { JobSpec } from '../../../../src/api/fields/job-spec.ts';
 import { fromForm, submitCommand, toForm, withoutTies } from '../../../../src/api/wording/job-form.ts';
@@ -6,7 +6,7 @@ import { fromForm, submitCommand, toForm, withoutTies } from '../../../../src/ap
 const BLANK = toForm({ command: [] });
 
 describe('the form of a job', () => {
-  it('keeps a spec that is not edited', () => {
+  it('keeps a spec that is not edited', async () => {
     const word = fc.oneof(
       fc.constantFrom('sh', '-c', 'exit', 'A=1', 'make test'),
       fc.string({ unit: fc.constantFrom(...'a1 \'"\\$=|\n\r\t'.split('')) }),
@@ -26,7 +26,7 @@ describe('the form of a job', () => {
       },
       { requiredKeys: ['command'] },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(specs, (spec) => {
         expect(fromForm(toForm(spec))).toEqual(spec);
       }),

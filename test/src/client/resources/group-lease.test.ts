@@ -10,7 +10,9 @@ const withLease = (state: string, durationMs = 400) =>
 
 async function clientOf(...handlers: readonly FakeHandler[]): Promise<QuorateClient> {
   const apis = await Promise.all(handlers.map((handler) => FakeApi.start(handler)));
-  onTestFinished(async () => void (await Promise.all(apis.map((api) => api.close()))));
+  onTestFinished(async () => {
+    await Promise.all(apis.map((api) => api.close()));
+  });
   return new QuorateClient({ urls: apis.map(({ url }) => url), unreachableMs: 0, busyMs: 0 });
 }
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ProtocolError } from '../../../../src/client/http/client-error.ts';
 import { readEvents, readLines } from '../../../../src/client/streams/event-stream.ts';
@@ -45,7 +45,7 @@ describe('server-sent events', () => {
     );
     const places = fc.array(fc.nat(), { maxLength: 30 });
     await fc.assert(
-      fc.asyncProperty(fc.array(data), fc.constantFrom(...LINE_ENDS), places, async (events, end, cuts) => {
+      fc.property(fc.array(data), fc.constantFrom(...LINE_ENDS), places, async (events, end, cuts) => {
         const text = events.map((lines) => [...lines.map((line) => `data: ${line}`), '', ''].join(end)).join('');
         const read = await Array.fromAsync(readEvents(cut(text, cuts)));
         expect(read.map((event) => event.data)).toEqual(events.map((lines) => lines.join('\n')));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Digest } from '../../../../src/content/cas/digest.ts';
 import {
@@ -64,7 +64,7 @@ describe('an encoded folder', () => {
     expect(directory.files.map(({ name }) => name)).toEqual(sorted);
   });
 
-  it('decodes to the same folder, for random folders', () => {
+  it('decodes to the same folder, for random folders', async () => {
     const name = fc.string({ unit: 'grapheme', minLength: 1, maxLength: 20 }).filter((text) => {
       try {
         checkName(text);
@@ -85,7 +85,7 @@ describe('an encoded folder', () => {
       target: fc.string({ minLength: 1 }).filter((text) => !text.includes('\0')),
     });
     const nodes = fc.uniqueArray(node, { selector: (one) => one.name, maxLength: 12 });
-    fc.assert(
+    await fc.assert(
       fc.property(nodes, (all) => {
         const ordered = all.toSorted((a, b) => compareNames(a.name, b.name));
         const directory: Directory = {
@@ -135,8 +135,8 @@ describe('an encoded folder', () => {
     expect(() => decodeHex(hex)).toThrow(INVALID);
   });
 
-  it('is decoded or refused for random bytes, without other errors', () => {
-    fc.assert(
+  it('is decoded or refused for random bytes, without other errors', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         try {
           decodeDirectory(bytes, 'sha256');
@@ -149,9 +149,9 @@ describe('an encoded folder', () => {
 });
 
 describe('the order of names', () => {
-  it('is the order of their UTF-8 bytes', () => {
+  it('is the order of their UTF-8 bytes', async () => {
     const names = fc.string({ unit: 'binary' });
-    fc.assert(
+    await fc.assert(
       fc.property(names, names, (one, other) => {
         expect(Math.sign(compareNames(one, other))).toBe(Buffer.compare(Buffer.from(one), Buffer.from(other)));
       }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { blobName } from '../../../../src/content/cas/digest.ts';
 import { rankHolders, wantedHolders } from '../../../../src/content/cas/placement.ts';
@@ -25,8 +25,8 @@ function peers(count: number): NodeId[] {
 }
 
 describe('the holders of a blob', () => {
-  it('do not depend on the order of the members', () => {
-    fc.assert(
+  it('do not depend on the order of the members', async () => {
+    await fc.assert(
       fc.property(hash, members, (name, ids) => {
         expect(rankHolders(name, ids.toReversed())).toEqual(rankHolders(name, ids));
         expect(new Set(rankHolders(name, ids))).toEqual(new Set(ids));
@@ -34,16 +34,16 @@ describe('the holders of a blob', () => {
     );
   });
 
-  it('are as many as requested, or all members', () => {
-    fc.assert(
+  it('are as many as requested, or all members', async () => {
+    await fc.assert(
       fc.property(hash, members, fc.integer({ min: 1, max: 5 }), (name, ids, copies) => {
         expect(wantedHolders(name, ids, copies)).toHaveLength(Math.min(copies, ids.length));
       }),
     );
   });
 
-  it('keep their order when another member joins or leaves', () => {
-    fc.assert(
+  it('keep their order when another member joins or leaves', async () => {
+    await fc.assert(
       fc.property(hash, members, nodeId, (name, ids, other) => {
         const others = ids.filter((id) => id !== other);
         const without = rankHolders(name, others);

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { BlobName, Digest } from '../../../../src/content/cas/digest.ts';
 import { EMPTY_DIRECTORY, encodeDirectory } from '../../../../src/content/cas/directory.ts';
@@ -73,13 +73,13 @@ describe('a tree', () => {
     expect(await walk(tree)).toEqual([]);
   });
 
-  it('has a root that does not depend on the order of its entries, and changes with each of them', () => {
+  it('has a root that does not depend on the order of its entries, and changes with each of them', async () => {
     const names = fc.uniqueArray(fc.stringMatching(/^[a-c]$/), { minLength: 1, maxLength: 3 });
     const paths = fc.uniqueArray(
       names.map((parts) => `${parts.join('/')}/f`),
       { minLength: 1, maxLength: 6 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(paths, fc.nat(5), (all, position) => {
         const tree = buildTree(all.map(file), digestOf);
         expect(buildTree(all.toReversed().map(file), digestOf)).toEqual(tree);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { allows, type Scope, SCOPES } from '../../../../src/access/grants.ts';
 import type { NodeId, TokenId } from '../../../../src/base/ids.ts';
@@ -253,8 +253,8 @@ function withTokens(tokens: Readonly<Record<string, readonly Scope[]>>): TestRep
 }
 
 describe('a client', () => {
-  it('needs the scope of the command or admin, and may never propose commands of the cluster itself', () => {
-    fc.assert(
+  it('needs the scope of the command or admin, and may never propose commands of the cluster itself', async () => {
+    await fc.assert(
       fc.property(fc.subarray([...SCOPES]), fc.constantFrom(...KINDS), (scopes, kind) => {
         const replica = withTokens({ t: scopes });
         const [result] = replica.propose(bearer('t'), [COMMANDS[kind]]);
@@ -310,9 +310,9 @@ describe('a client', () => {
 });
 
 describe('delegation', () => {
-  it('only narrows', () => {
+  it('only narrows', async () => {
     const scopes = fc.subarray([...SCOPES]);
-    fc.assert(
+    await fc.assert(
       fc.property(scopes, scopes, (held, given) => {
         const scopesHeld = [...new Set<Scope>([...held, 'tokens:write'])];
         const replica = withTokens({ maker: scopesHeld });

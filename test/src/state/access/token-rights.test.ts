@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { jobPrincipal, type Principal } from '../../../../src/access/auth.ts';
 import {
@@ -190,8 +190,8 @@ function abilitiesOfLine(held: Rights, line: readonly Generation[], after: Comma
 }
 
 describe('delegation', () => {
-  it('only narrows what a token and its jobs may do', () => {
-    fc.assert(
+  it('only narrows what a token and its jobs may do', async () => {
+    await fc.assert(
       fc.property(rights, changes, (some, change) => {
         const holder = { ...some, scopes: [...some.scopes, 'tokens:write' as const] };
         const given = changeRights(some, change);
@@ -202,11 +202,11 @@ describe('delegation', () => {
     );
   });
 
-  it('gives a job no more than its submitter, and with access to its project nothing more in others', () => {
+  it('gives a job no more than its submitter, and with access to its project nothing more in others', async () => {
     const access = fc.constantFrom('project', 'project', 'own');
     const line = fc.array(fc.record({ access, spec: fc.constantFrom({}, ...SPECS) }), { minLength: 1, maxLength: 3 });
     let withAccess = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(rights, line, (held, generations) => {
         const replica = clusterWith(held);
         let submitter = bearer('t');
@@ -234,10 +234,10 @@ describe('delegation', () => {
     expect(withAccess).toBeGreaterThan(20);
   });
 
-  it('takes nothing from a job or its descendants by giving it access to its project', () => {
+  it('takes nothing from a job or its descendants by giving it access to its project', async () => {
     const specs = fc.array(fc.constantFrom({}, ...SPECS), { minLength: 1, maxLength: 2 });
     const submitters = fc.oneof(rights, fc.constant<Rights>({ scopes: ['admin'], grants: [] }));
-    fc.assert(
+    await fc.assert(
       fc.property(submitters, specs, fc.boolean(), (held, wanted, isRevoked) => {
         const [own, project] = (['own', 'project'] as const).map((access) => {
           const line = wanted.map((spec, n): Generation => ({ spec, access: n === 0 ? access : 'own' }));
@@ -341,8 +341,8 @@ class Tokens {
   }
 }
 
-it('no sequence of new and revoked tokens, restarts and time gives a token more rights than it was given', () => {
-  fc.assert(
+it('no sequence of new and revoked tokens, restarts and time gives a token more rights than it was given', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 30, size: 'max' }), (steps) => {
       const tokens = new Tokens();
       for (const next of steps) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Rights } from '../../../../src/access/grants.ts';
 import { makeWorkerCredential } from '../../../../src/access/worker-credential.ts';
@@ -317,7 +317,7 @@ describe('a machine', () => {
     expect(change(replica, to('request', 'ci-c'), bind('ci-c', 'i-1', '10.0.0.7'))).toBe('wrongState');
   });
 
-  it('keeps the invariants in any history, and is never stopped with a job', () => {
+  it('keeps the invariants in any history, and is never stopped with a job', async () => {
     const kinds = ['request', 'accept', 'drain', 'cancelDrain', 'stop', 'forget'] as const;
     const changes = [A, B].flatMap((name) => [...kinds.map((kind) => to(kind, name)), bind(name, name, name)]);
     const commands = [A, B].flatMap((name, at): Command[] => {
@@ -352,6 +352,6 @@ describe('a machine', () => {
       }
       replica.reload();
     };
-    fc.assert(fc.property(fc.array(step, { minLength: 10, maxLength: 40 }), play), { numRuns: randomRuns(100) });
+    await fc.assert(fc.property(fc.array(step, { minLength: 10, maxLength: 40 }), play), { numRuns: randomRuns(100) });
   });
 });

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect } from 'vitest';
 import { type Principal, SYSTEM } from '../../../../src/access/auth.ts';
 import { apply } from '../../../../src/state/apply.ts';

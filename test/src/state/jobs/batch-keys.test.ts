@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { batchBase, isJobId, type JobId, lineId } from '../../../../src/base/ids.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
@@ -102,8 +102,8 @@ describe('ids that are counted', () => {
 });
 
 describe('ranges of numbers', () => {
-  it('contain the numbers that were added, in any order', () => {
-    fc.assert(
+  it('contain the numbers that were added, in any order', async () => {
+    await fc.assert(
       fc.property(fc.uniqueArray(fc.integer({ min: 1, max: 60 })), (numbers) => {
         const ranges = numbers.reduce<readonly number[]>((all, number) => withNumber(all, number), []);
         for (let n = 0; n <= 61; n += 1) expect(hasNumber(ranges, n)).toBe(numbers.includes(n));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type Due, DueTimes } from '../../../../src/state/tables/due-times.ts';
 
@@ -10,8 +10,8 @@ const step = fc.oneof(
 );
 
 describe('DueTimes', () => {
-  it('returns the earliest, and among equals always the same one', () => {
-    fc.assert(
+  it('returns the earliest, and among equals always the same one', async () => {
+    await fc.assert(
       fc.property(fc.array(step), (steps) => {
         const due = new DueTimes();
         const model = new Map<string, Due>();

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Table } from '../../../../src/state/tables/table.ts';
 
@@ -28,13 +28,13 @@ function expectIndexed(table: ReturnType<typeof newTable>, rank: number): void {
   }
 }
 
-it('finds what a search through the table finds, whatever the order of the changes was', () => {
+it('finds what a search through the table finds, whatever the order of the changes was', async () => {
   const row = fc.record({
     key: fc.constantFrom('a', 'b', 'c', 'd', 'e', 'f'),
     term: fc.constantFrom(null, 0, 1),
     rank: fc.nat(3),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.constantFrom('set', 'delete'), row), { size: 'medium' }), (changes) => {
       const table = newTable();
       for (const [change, one] of changes) {

@@ -172,7 +172,7 @@ exports.install = (main, detach) => {
         Mocha.Runner.prototype.emit = emit;
         if (batch.isListing()) list(this, options, main.require('../package.json').version);
         if (batch.tests) select(this);
-        void new Observer(this);
+        new Observer(this);
       }
       return emit.call(this, event, ...rest);
     };

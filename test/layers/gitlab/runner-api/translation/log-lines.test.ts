@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   INITIAL_LOG_READING,
@@ -44,9 +44,9 @@ describe('the log of a gitlab-runner', () => {
     });
   });
 
-  it('is the same however the runner divides it', () => {
+  it('is the same however the runner divides it', async () => {
     const whole = read(LINES);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.nat({ max: LINES.length }), { maxLength: 5 }), (cuts) => {
         const places = [0, ...cuts.toSorted((a, b) => a - b), LINES.length];
         expect(read(...places.slice(1).map((end, i) => LINES.slice(places[i], end)))).toEqual(whole);

@@ -137,7 +137,9 @@ function farmOf(...serials: string[]) {
     const open: Slot['open'] = async (signal, onPlaced) => {
       const serial = await take(run, signal);
       const workspace = await slotOf('m', ...answersOf(serial)).open(signal, onPlaced);
-      const release = async (): Promise<void> => void (held.delete(serial) && changed.notify());
+      const release = async (): Promise<void> => {
+        if (held.delete(serial)) changed.notify();
+      };
       const deviceType = deviceTypeOf({ 'device-model': serial[0]! });
       return { ...workspace, serial, deviceType, pool: run.pools ? serial[0]! : '', [Symbol.asyncDispose]: release };
     };

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { BranchHistory } from '../../../../../layers/test-runs/run/history/branch-history.ts';
 import type { SegmentStore } from '../../../../../layers/test-runs/run/history/segment-store.ts';
@@ -67,7 +67,7 @@ describe('StoredHistory', () => {
   it('neither loses nor repeats a run when writers race and crash', async () => {
     const initial = await filled(range(0, 6));
     const lifetimes = fc.array(fc.integer({ min: 1, max: 25 }), { minLength: 2, maxLength: 5 });
-    const property = fc.asyncProperty(fc.scheduler(), lifetimes, async (scheduler, operations) => {
+    const property = fc.property(fc.scheduler(), lifetimes, async (scheduler, operations) => {
       const files = new Map(initial);
       const writers = operations.map((lifetime, at) => {
         let done = 0;

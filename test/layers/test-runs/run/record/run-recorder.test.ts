@@ -39,7 +39,13 @@ async function openCluster(level: 2 | 3 = 3) {
   const start = (): RunRecorder => {
     const secrets = new RunSecrets({ KEY: SECRET, QUORATE_MASKED_VARIABLES: 'KEY' }, null);
     return new RunRecorder(
-      { client, secrets, onEvent: (event) => void (event.kind === 'notice' && notices.push(event.text)) },
+      {
+        client,
+        secrets,
+        onEvent: (event) => {
+          if (event.kind === 'notice') notices.push(event.text);
+        },
+      },
       { suite: 'shop' },
       TIMES,
     );

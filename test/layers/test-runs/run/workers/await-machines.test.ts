@@ -25,7 +25,9 @@ async function layOutOver(
       poolBy,
       workers: {},
       signal: new AbortController().signal,
-      onEvent: (event) => void (event.kind === 'notice' && notices.push(event.text)),
+      onEvent: (event) => {
+        if (event.kind === 'notice') notices.push(event.text);
+      },
     },
     { checkMs: 1, patienceMs },
   );

@@ -45,7 +45,12 @@ async function projectOf(files: Readonly<Record<string, string>>) {
       cleanup,
     };
     const { slots } = await openLocalSite(
-      { ...request, onEvent: (event) => void (event.kind === 'notice' && notices.push(event.text)) },
+      {
+        ...request,
+        onEvent: (event) => {
+          if (event.kind === 'notice') notices.push(event.text);
+        },
+      },
       join(scratch, 'stamp'),
     );
     return [await slots[0]!.open(signal, () => undefined), await slots[1]!.open(signal, () => undefined)];

@@ -80,7 +80,9 @@ test('a pasta that fails leaves no process behind', async () => {
   const { networks } = await setUp(Infinity, `sleep 600 & echo $! >${file}; exit 1`);
   networks.take({ reach: 'outgoing', api: null }).opened();
   const child = await pidIn(file);
-  onTestFinished(() => void (runs(child) && process.kill(child, 'SIGKILL')));
+  onTestFinished(() => {
+    if (runs(child)) process.kill(child, 'SIGKILL');
+  });
   await until(() => !runs(child));
 });
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { splitBatch } from '../../../../../node/server/http/batch/batch-splitter.ts';
 import type { BatchText } from '../../../../../node/server/http/batch/batch-splitter.ts';
@@ -40,8 +40,8 @@ function expected(text: string): BatchText {
 }
 
 describe('splitting a batch into its jobs', () => {
-  it('yields the same lines for any chunking', () => {
-    fc.assert(
+  it('yields the same lines for any chunking', async () => {
+    await fc.assert(
       fc.property(values, cutPlaces, (texts, cuts) => {
         fc.pre(!texts[0]?.startsWith('['));
         expect(split(Buffer.from(texts.join('\n')), cuts)).toEqual(texts.map(expected));
@@ -49,22 +49,22 @@ describe('splitting a batch into its jobs', () => {
     );
   });
 
-  it('yields the same array elements for any chunking', () => {
-    fc.assert(
+  it('yields the same array elements for any chunking', async () => {
+    await fc.assert(
       fc.property(values, cutPlaces, (texts, cuts) => {
         expect(split(Buffer.from(`[${texts.join(',')}]`), cuts)).toEqual(texts.map(expected));
       }),
     );
   });
 
-  it('yields the same for any bytes in one chunk and in many', () => {
+  it('yields the same for any bytes in one chunk and in many', async () => {
     const bytes = fc.oneof(
       fc.uint8Array({ maxLength: 300 }),
       fc
         .array(fc.constantFrom('[', ']', '{', '}', ',', '"', '\\', '\n', ' ', 'a', 'é'))
         .map((parts) => Buffer.from(parts.join(''))),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(bytes, cutPlaces, (given, cuts) => {
         expect(split(Buffer.from(given), cuts)).toEqual(split(Buffer.from(given), []));
       }),

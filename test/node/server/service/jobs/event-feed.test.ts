@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { EventFilter } from '../../../../../src/api/event-filter.ts';
 import { EVENT_KINDS, type FeedItem } from '../../../../../src/api/views/event-view.ts';
@@ -169,7 +169,7 @@ describe('the feed of events', () => {
 
   it('delivers every event once or reports a gap, for any buffer size and start position', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.integer({ min: 0, max: 4 }), { minLength: 1, maxLength: 30 }),
         fc.integer({ min: 1, max: 12 }),
         fc.nat(30),

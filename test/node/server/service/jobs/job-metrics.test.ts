@@ -12,7 +12,7 @@ it('reports the lengths of a limited number of queues, and the sum of the others
     ...queues.map((queue, n) => submit(queues.length + n, { spec: { queue: n < 10 ? 'queue-8' : queue } })),
   );
   const registry = new Registry();
-  void new JobMetrics(registry, () => replica.state);
+  new JobMetrics(registry, () => replica.state);
   const values = (await registry.getSingleMetric('quorate_queue_length')?.get())?.values ?? [];
   const lengths = new Map(values.map(({ labels, value }) => [labels['queue'], value]));
   expect(lengths.size).toBe(QUEUE_SERIES + 1);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { LogPiece } from '../../../../../node/runner/protocol/ports.ts';
 import { SECTIONS_MAX } from '../../../../../node/server/service/logs/landmarks.ts';
@@ -84,7 +84,7 @@ describe('the lines of a log', () => {
     const texts = fc.array(fc.string({ unit: fc.constantFrom('a', 'B', 'é', ' '), maxLength: 4 }), { maxLength: 30 });
     const number = fc.integer({ min: 1, max: 35 });
     await fc.assert(
-      fc.asyncProperty(texts, number, number, number, async (expected, size, from, limit) => {
+      fc.property(texts, number, number, number, async (expected, size, from, limit) => {
         const log = new FakeLog();
         const lines = new LogLines({ searchBytes: 10 });
         const bytes = Buffer.from(expected.map((text) => `${text}\n`).join(''));

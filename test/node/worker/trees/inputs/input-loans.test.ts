@@ -14,7 +14,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { JobTreesOptions, LoanTerms, TreeBlobs, TreePart } from '../../../../../node/blobs/api/job-trees.ts';
 import { MIN_LENT_INPUTS } from '../../../../../node/worker/trees/inputs/input-loans.ts';
@@ -146,7 +146,7 @@ it('each job gets exactly its tree, whatever came before', async () => {
     reads: fc.nat(6),
   });
   await fc.assert(
-    fc.asyncProperty(RELATED_TREES, fc.array(step, { minLength: 8, maxLength: 12 }), async (trees, steps) => {
+    fc.property(RELATED_TREES, fc.array(step, { minLength: 8, maxLength: 12 }), async (trees, steps) => {
       const machine = await Machine.start();
       let running: (() => Promise<void>)[] = [];
       for (const { tree, further, sharing, end, reads } of steps) {

@@ -31,7 +31,9 @@ describe('the paths of version 0.4', () => {
     'cat ../build/file >log 2>&1',
     'sh ${CI_BUILDS_DIR}/build/ci/script argument',
     '. $CI_PROJECT_DIR/../build/ci/script',
-  ])('work in %s', async (command) => void (await run([command])));
+  ])('work in %s', async (command) => {
+    await run([command]);
+  });
 
   it('work in any way after the first read', async () => {
     await run(['ls ../build/file', 'mkdir ../build/out', 'test -d out']);
