@@ -3,7 +3,7 @@ variables:
   TASKS: sh list-tasks.sh
 
 tasks:
-  image: node:24
+  image: node:26
   script:
     - npm install --no-save --no-audit --no-fund ./quorate-client-*.tgz
     - node scheduler.ts "$TASKS"

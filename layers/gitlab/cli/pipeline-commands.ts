@@ -156,7 +156,7 @@ Without a job, failed manual jobs wait until you play them again.`,
       },
       epilog: `
   glab variable export | quorate pipeline settings --variables-file -
-  quorate pipeline settings --default-image node:24 --variable REGION=eu-north-1`,
+  quorate pipeline settings --default-image node:26 --variable REGION=eu-north-1`,
     },
   },
 });

@@ -26,7 +26,7 @@ export function servicesOfWorkers(
   if (spec.image === undefined)
     throw new UsageError(
       '--service needs --image, because services run only beside containers',
-      'add an image for the tests, such as --image python:3.13',
+      'add an image for the tests, such as --image python:3.15',
     );
   const isShared = ([name]: readonly [string, string]): boolean => name in chosen && !OWN_VARIABLES.has(name);
   const env = Object.fromEntries(Object.entries(spec.env ?? {}).filter(isShared));
