@@ -26,6 +26,7 @@ import {
   expiryOfPipeline,
   GROUP_LABELS,
   isFinished,
+  isUnderWay,
   OWN_SECRET,
   type PipelineSubject,
   wokenPipeline,
@@ -223,7 +224,7 @@ export const notePipeline = defineLogCommand({
       notePipelineResult(changes, next);
       if (hasEnded && (counts.manual ?? 0) === 0 && group.state === 'open') changes.putGroup(closeGroup(group, now));
     }
-    if (status !== 'running') withdrawTrustIfDisconnected(changes, pipeline);
+    if (!isUnderWay({ status, problem })) withdrawTrustIfDisconnected(changes, pipeline);
     return DONE;
   },
 });
@@ -284,7 +285,7 @@ export const resumePipeline = defineLogCommand({
     const runs = ifEnded === 'reopen' || decisions !== undefined || known?.status === 'running';
     const refusal =
       refuseDecisions(state, command) ??
-      refuseDisconnected(state, id) ??
+      (decisions === undefined ? null : refuseDisconnected(state, id)) ??
       (ifEnded === 'reopen' ? refuseReopening(state, id) : null) ??
       (runs ? refuseWaking(state, id) : null) ??
       (known === undefined ? adoptGroup(changes, command, caller, owner) : null);

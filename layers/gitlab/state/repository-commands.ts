@@ -41,7 +41,7 @@ import {
   serverOfRepository,
 } from '../rules/forges/repository.ts';
 import { isOfForge, type RepositoryEvent } from '../rules/forges/repository-event.ts';
-import { isFinished, wokenPipeline } from '../rules/pipelines/pipeline.ts';
+import { isFinished, isUnderWay, wokenPipeline } from '../rules/pipelines/pipeline.ts';
 import { renameDeployments } from './deployments.ts';
 import { putPipeline } from './pipelines.ts';
 import { checkStatusesAgain, pipelinesOfProtectedRefs, putEvent, withdrawTrust } from './repository-events.ts';
@@ -148,9 +148,9 @@ function prepareAgain(
   const { state } = changes;
   for (const event of state.of(GitlabTables).repositoryEvents.by.preparing.of(id).from().toArray()) {
     const job = event.job === undefined ? undefined : state.jobs.get(event.job);
-    if (job === undefined || (jobs === 'waiting' && isLive(job))) continue;
+    if (jobs === 'waiting' && (job === undefined || isLive(job))) continue;
     putEvent(changes, { ...event, restartedBy: by.id, stage: { kind: 'received' } });
-    cancelWithChildren(changes, job.id, 'a change of a connected repository');
+    if (job !== undefined) cancelWithChildren(changes, job.id, 'a change of a connected repository');
   }
 }
 
@@ -251,8 +251,10 @@ export const disconnectRepository = defineLogCommand({
     if (!force && events.some(isPending))
       return refuse('wrongState', 'some statuses would stay pending at the forge: try again later, or add --force');
     // Nobody would notice if their refs lost the protection.
-    for (const { group } of pipelinesOfProtectedRefs(changes.state, id))
-      if (pipelines.get(group.id)?.status !== 'running') withdrawTrust(changes, group);
+    for (const { group } of pipelinesOfProtectedRefs(changes.state, id)) {
+      const pipeline = pipelines.get(group.id);
+      if (pipeline === undefined || !isUnderWay(pipeline)) withdrawTrust(changes, group);
+    }
     for (const event of events) {
       changes.put(repositoryEvents, event.id, null);
       if (event.job !== undefined) cancelWithChildren(changes, event.job, 'the disconnection of its repository');

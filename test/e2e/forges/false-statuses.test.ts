@@ -442,7 +442,6 @@ describe(
       for (const command of [
         ['pipeline', 'retry', 'check', spec.group!],
         ['pipeline', 'play', 'optional', spec.group!],
-        ['pipeline', 'resume', spec.group!],
         ['job', 'retry', id],
       ])
         expect((await repo.quorate(command)).stderr).toContain('from before its repository was disconnected');

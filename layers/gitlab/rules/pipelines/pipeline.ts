@@ -115,6 +115,11 @@ export function waitsForRoom(problem: string): boolean {
   return problem.startsWith(NO_ROOM);
 }
 
+/** Whether a pipeline will go on without the help of a person. */
+export function isUnderWay({ status, problem }: Pick<PipelineSummary, 'status' | 'problem'>): boolean {
+  return status === 'running' && (problem === null || waitsForRoom(problem));
+}
+
 export function isFinished({ status }: Pick<PipelineSummary, 'status'>): boolean {
   return status !== 'running' && status !== 'manual';
 }

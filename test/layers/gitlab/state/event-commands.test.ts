@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { hasStatus } from '../../../../layers/gitlab/rules/forges/repository-event.ts';
 import { GitlabTables } from '../../../../layers/gitlab/state/tables.ts';
 import { ROLES } from '../../../../src/access/grants.ts';
-import { bearer, createToken, jobId, setProject, submit, TestReplica } from '../../../src/builders.ts';
+import { bearer, cancel, createToken, jobId, setProject, submit, TestReplica } from '../../../src/builders.ts';
 import { createPipeline, notePipeline, pipelineOf } from '../../../src/pipeline-builders.ts';
 import { commitId, connectRepository, REPOSITORY_COMMANDS } from '../../../src/repository-builders.ts';
 
@@ -127,10 +127,11 @@ it.each([
   expect(repositoryEvents.get('e1')?.stage.kind).toBe('received');
 });
 
-it('prepares an event again for a new owner, because the earlier token may be revoked', () => {
+it.each([false, true])('prepares an event again for a new owner, also if its job has ended (%s)', (hasEnded) => {
   const { replica, repositoryEvents } = connected();
   replica.system(REPOSITORY_COMMANDS.receiveRepositoryEvent);
   prepare(replica);
+  if (hasEnded) expect(replica.local(cancel(1))).toMatchObject([{ ok: true }]);
   replica.local(createToken('next', ROLES.maintainer));
   expect(replica.propose(bearer('next'), [connectRepository('app')])).toMatchObject([{ ok: true }]);
   expect(repositoryEvents.get('e1')?.stage.kind).toBe('received');
@@ -150,7 +151,10 @@ it('keeps a push pending until its project has room for a job', () => {
   expect(repositoryEvents.get('e1')?.stage.kind).toBe('preparing');
 });
 
-it('ends the protection of a pipeline that a disconnection has spared, once it has stopped', () => {
+it.each([
+  ['waits for a manual job', { status: 'manual' }],
+  ['is stuck', { status: 'running', problem: 'its token has ended' }],
+] as const)('ends the protection of a pipeline that a disconnection has spared, once it %s', (_, summary) => {
   const { replica } = connected();
   const { groups } = replica.state;
   replica.local(createPipeline(1));
@@ -159,6 +163,6 @@ it('ends the protection of a pipeline that a disconnection has spared, once it h
   groups.set(pipeline.id, { ...groups.get(pipeline.id)!, trust: 'protected' });
   replica.system(notePipeline(replica, 1, { status: 'running' }));
   expect(groups.get(pipeline.id)?.trust).toBe('protected');
-  replica.system(notePipeline(replica, 1, { status: 'manual' }));
+  replica.system(notePipeline(replica, 1, summary));
   expect(groups.get(pipeline.id)?.trust).toBe('unprotected');
 });
