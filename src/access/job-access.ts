@@ -49,5 +49,6 @@ export function expectProjectAccess({ principal, access }: Identity): void {
  */
 export function expectNotReusable({ isWithinReusableJob }: Pick<Identity, 'isWithinReusableJob'>, what: string): void {
   if (!isWithinReusableJob) return;
-  throw new Rejection('forbidden', `a job that asks for reuse cannot use ${what}, because its key does not cover that`);
+  const problem = `a job that asks for reuse cannot use ${what}, because its key does not cover that`;
+  throw new Rejection('forbidden', `${problem}; run it without reuse, and do not give it another token`);
 }

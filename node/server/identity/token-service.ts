@@ -10,7 +10,7 @@ import {
 import { type Grant, type Scope, SCOPES } from '../../../src/access/grants.ts';
 import { type CreatedJoinToken, type CreatedToken, toTokenView } from '../../../src/api/views/token-view.ts';
 import { Fault, Rejection } from '../../../src/base/errors.ts';
-import type { TokenId } from '../../../src/base/ids.ts';
+import type { JobId, TokenId } from '../../../src/base/ids.ts';
 import type { Job, LiveJob } from '../../../src/jobs/job.ts';
 import { isWithinReusableJob } from '../../../src/jobs/reusable-job.ts';
 import type { RunnerTerms } from '../../../src/matching/hosted-runner.ts';
@@ -63,9 +63,12 @@ export function formatToken(token: Pick<NewToken, 'id' | 'secret'>): string {
   return `qt_${token.id}_${token.secret}`;
 }
 
-/** Whether a text seems to contain a token of this cluster. Only the token's id is compared. */
-export function mentionsToken({ tokens }: Pick<ClusterState, 'tokens'>, text: string): boolean {
-  return text.matchAll(/qt_([0-9a-f]{16})_[\w-]{43}/g).some(([, id = '']) => tokens.has(id as TokenId));
+/** Whether a text seems to contain a client's, runner's or job's token of this cluster. Only its id is compared. */
+export function mentionsToken({ tokens, jobs }: Pick<ClusterState, 'tokens' | 'jobs'>, text: string): boolean {
+  return (
+    text.matchAll(/(?:qt_|glrt-)([0-9a-f]{16})_[\w-]{43}/g).some(([, id]) => tokens.has(id as TokenId)) ||
+    text.matchAll(/qjob_([0-9a-f-]{36})_\d+_[\w-]{43}/g).some(([, id]) => jobs.has(id as JobId))
+  );
 }
 
 /** The prefix by which gitlab-runner recognises a token that needs no registration token. */

@@ -3,6 +3,16 @@ import { formatCount, formatShortDuration, inWords } from './format.ts';
 
 type Change = NonNullable<ReuseView['changes']>[number];
 
+/** The causes of a miss whose names do not explain them. */
+const SHORT_CAUSES: Partial<Record<NonNullable<ReuseView['cause']>, string>> = {
+  new: 'no earlier result',
+  unsuccessful: 'an equal job did not succeed',
+  unfinished: 'an equal job has not ended',
+  tainted: 'the earlier result is not reliable',
+  evicted: 'the earlier result is gone',
+  noKey: 'see quorate explain',
+};
+
 /** Returns a sentence that says whether a job has reused a result, and if not, why it runs. */
 export function describeReuse(reuse: ReuseView): string {
   if (reuse.state === 'waiting') return `it waits for the result of the equal job ${reuse.job}`;
@@ -15,7 +25,7 @@ export function describeReuse(reuse: ReuseView): string {
 export function summarizeReuse({ state, cause = 'new', changes = [], hasMoreChanges }: ReuseView): string {
   if (state === 'hit') return 'reused';
   const [first] = changes;
-  if (first === undefined) return `not reused: ${inWords(cause)}`;
+  if (first === undefined) return `not reused: ${SHORT_CAUSES[cause] ?? inWords(cause)}`;
   return `${nameChange(first)} changed${changes.length > 1 || hasMoreChanges ? ', and more' : ''}`;
 }
 

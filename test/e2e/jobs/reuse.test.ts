@@ -696,7 +696,8 @@ describe('reuse', needs('sandboxes'), () => {
       const { path, commit } = await projectFolder({ '.gitlab-ci.yml': config, 'a/one.sh': '' });
       commit();
       const run = () => quorate('pipeline', 'run', '-C', path, '--cpu', '0.1', '--secret', 'OTHER');
-      expect([(await run()).code, (await run()).code]).toEqual([0, 0]);
+      expect((await run()).code).toBe(0);
+      expect((await run()).code).toBe(0);
       const { items } = await client.jobs.list({ project, name: 'tests' });
       const miss = { cause: 'noKey', detail: expect.stringContaining('a token of this cluster besides its own') };
       expect(items.map(({ reuse }) => reuse)).toMatchObject([miss, miss]);

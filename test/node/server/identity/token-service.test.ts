@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { JobTokens } from '../../../../node/server/identity/job-tokens.ts';
-import { formatToken, makeToken, TokenService } from '../../../../node/server/identity/token-service.ts';
+import { formatToken, makeToken, mentionsToken, TokenService } from '../../../../node/server/identity/token-service.ts';
 import { Fault } from '../../../../src/base/errors.ts';
+import { jobId } from '../../../src/builders.ts';
 
 /** A node that learns of the token `late` only when it catches up with the leader. */
 function setUp(late: ReturnType<typeof makeToken>) {
@@ -65,4 +66,14 @@ test("the token of a job that a worker has handed back is refused, also without 
     await expect(service.authenticate(token.replace(/_first$/, ending))).rejects.toMatchObject({
       code: 'unauthenticated',
     });
+});
+
+test('a text mentions a token only if this cluster knows its id', () => {
+  const token = makeToken();
+  const knowing = { tokens: new Map([[token.id, {}]]), jobs: new Map([[jobId(1), {}]]) } as never;
+  const other = { tokens: new Map(), jobs: new Map() } as never;
+  for (const text of [formatToken(token), `glrt-${token.id}_${token.secret}`, `qjob_${jobId(1)}_1_${token.secret}`]) {
+    expect(mentionsToken(knowing, `TOKEN=${text}`), text).toBe(true);
+    expect(mentionsToken(other, `TOKEN=${text}`), text).toBe(false);
+  }
 });
