@@ -18,7 +18,7 @@ export { imageExpiryOf } from './images/unused-images.ts';
 export type { ArchivedLog, Command, Idempotency } from './proposal.ts';
 export type { ChangeSet, CommandResult } from './tables/change-set.ts';
 export { SINGLE_TERM, idEndTerm } from './tables/index-rules.ts';
-export { requiresVerifiedRefs, type RestoreReport } from './tables/layer-hooks.ts';
+export { refuseDeletion, requiresVerifiedRefs, type RestoreReport } from './tables/layer-hooks.ts';
 export type { LayerEvents, ValuesOf } from './tables/layer-types.ts';
 export { limitOf } from './tables/limit-of.ts';
 export {

@@ -11,7 +11,7 @@ import { cancelledPipeline, expiryOfPipeline, wokenPipeline } from '../rules/pip
 import { noteRefusedFiring, noteScheduledResult } from './alerts.ts';
 import * as commands from './commands.ts';
 import { noteDeployment } from './deployments.ts';
-import { prepareRetry, putPipeline, removePipeline } from './pipelines.ts';
+import { prepareRetry, putPipeline, refuseDeletion, removePipeline } from './pipelines.ts';
 import { detach, dropLost } from './restore.ts';
 import { GitlabTables } from './tables.ts';
 import { moveToken, usesOfTokens } from './token-uses.ts';
@@ -92,6 +92,7 @@ export const stateLayer = defineStateLayer({
     state.of(GitlabTables).pipelineSettings.get(project)?.protectedBy === 'forge',
   isCiJob: ({ labels }) => labels?.[GITLAB_JOB_LABEL] !== undefined,
   prepareRetry,
+  refuseDeletion,
 
   usesOfTokens,
   moveToken,

@@ -8,7 +8,7 @@ import { type Group, reopenGroup, countUnfinishedJobs } from '../../../src/jobs/
 import type { UnfinishedJob } from '../../../src/jobs/job.ts';
 import type { JobPlan } from '../../../src/jobs/plan.ts';
 import { followUpKey, hasSparedMembers, type PreparedChange, refuseOverShare } from '../../../src/state/layer.ts';
-import { type Lineage, type Pipeline, wokenPipeline } from '../rules/pipelines/pipeline.ts';
+import { isFinished, type Lineage, type Pipeline, wokenPipeline } from '../rules/pipelines/pipeline.ts';
 import { type Caller, type ChangeSet, type ClusterState, limitOf, mayIn } from '../../../src/state/index.ts';
 import { clusterHas } from '../../../src/state/tables/cluster-level.ts';
 import { isDisconnected, removeEventOf, reportAgain } from './repository-events.ts';
@@ -68,6 +68,14 @@ export function refuseReopening(state: ClusterState, id: GroupId): Refusal | nul
   const isCancelling = state.followUps.has(followUpKey('members', id)) || hasSparedMembers(state, id);
   if (!isCancelling) return refuseDisconnected(state, id);
   return refuse('wrongState', 'the jobs of the pipeline are still being cancelled; try again');
+}
+
+/** Refuses to delete a job of a connected repository's unfinished pipeline, whose statuses come from all of its jobs. */
+export function refuseDeletion(state: ClusterState, { group }: JobPlan): Refusal | null {
+  const pipeline = group === null ? undefined : state.of(GitlabTables).pipelines.get(group);
+  if (pipeline?.event === undefined || isFinished(pipeline) || isDisconnected(state, pipeline)) return null;
+  const problem = 'the pipeline of the job has not ended, and its statuses need the job';
+  return refuse('wrongState', `${problem}; wait, or run: quorate pipeline cancel ${pipeline.id}`);
 }
 
 /** Refuses to let a pipeline run again while too many others do. */

@@ -50,6 +50,8 @@ export interface LayerHooks extends ChangeHooks {
    * @param owner the principal with whose rights further work would continue
    */
   prepareRetry?(state: ClusterState, job: JobPlan, owner: Principal | Refusal): PreparedChange | Refusal | null;
+  /** Refuses to delete a final job whose record the layer still needs. A member asks before it proposes that. */
+  refuseDeletion?(state: ClusterState, job: JobPlan): Refusal | null;
 
   // Tokens.
 
@@ -130,6 +132,10 @@ export function ownerOfGroup(state: ClusterState, group: GroupId): GroupOwner | 
 
 export function hasOpenWork(state: ClusterState, job: JobId): boolean {
   return hooksOf(state).some((layer) => layer.hasOpenWork?.(state, job) === true);
+}
+
+export function refuseDeletion(state: ClusterState, job: JobPlan): Refusal | null {
+  return hooksOf(state).flatMap((layer) => layer.refuseDeletion?.(state, job) ?? [])[0] ?? null;
 }
 
 export function requiresVerifiedRefs(state: ClusterState, project: string): boolean {

@@ -431,6 +431,18 @@ describe(
       expect(await repo.logOf(older)).toContain('has begun or waits to deploy to live');
     });
 
+    it('keeps its jobs until its pipeline has ended', async () => {
+      const deploy = { stage: 'deploy', script: 'true', when: 'manual', allow_failure: false };
+      const repo = await connectNew(cluster(), gitea, 'kept', { check: CHECK, deploy });
+      const commit = repo.push('change', { other: '' });
+      const { id, spec } = await repo.submittedJob(commit, 'check');
+      await repo.client.jobs.wait(id);
+      expect((await repo.quorate(['job', 'delete', id])).stderr).toContain('its statuses need the job');
+      await repo.client.pipelines.cancel(spec.group!);
+      const deleted = await repo.quorate(['job', 'delete', id]);
+      expect(deleted.code, deleted.stderr).toBe(0);
+    });
+
     it('is not played or retried after a new connection, which could not change its status', async () => {
       const jobs = { check: CHECK, flaky: { script: 'false' }, optional: { script: 'true', when: 'manual' } };
       const repo = await connectNew(cluster(), gitea, 'reconnected', jobs);

@@ -9,7 +9,7 @@ import type { JobId, NodeId } from '../../../../src/base/ids.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { type FinalJob, isFinal, type Job, type JobState } from '../../../../src/jobs/job.ts';
 import { DELETED_TREES_MAX, type DependencyOutcome, purgedJob } from '../../../../src/state/member.ts';
-import { bucketOf, type Command } from '../../../../src/state/index.ts';
+import { bucketOf, type Command, refuseDeletion } from '../../../../src/state/index.ts';
 import { levelOf } from '../../../../src/state/tables/cluster-level.ts';
 import type { MemberInquiry } from '../../cluster/member-inquiry.ts';
 import type { Member } from '../../member/member.ts';
@@ -205,12 +205,11 @@ export class JobService {
 
   /** @throws Rejection `notFound`, `wrongState`, `needsUpgrade` */
   async delete({ principal }: Identity, id: JobId): Promise<void> {
-    await this.#proposeForFinalJob(principal, id, 'deleted', (record, readAt) => ({
-      kind: 'deleteJob',
-      purged: purgedJob(record, record),
-      readAt,
-      ...this.#outputsToFree(record),
-    }));
+    await this.#proposeForFinalJob(principal, id, 'deleted', (record, readAt) => {
+      const refusal = refuseDeletion(this.#replica.state, record.plan);
+      if (refusal !== null) throwIfRefused([refusal]);
+      return { kind: 'deleteJob', purged: purgedJob(record, record), readAt, ...this.#outputsToFree(record) };
+    });
   }
 
   #outputsToFree({ past }: FinalJob): { readonly outputs?: readonly string[] } {
