@@ -37,7 +37,8 @@ describe('pytest-cov', needs('pytestPlugins'), () => {
   });
 
   test('keeps the context of each test', async () => {
-    const commands = [[...PYTEST, '--cov-context=test']];
+    // From Python 3.14, the default core of coverage.py does not support contexts.
+    const commands = [['env', 'COVERAGE_CORE=ctrace', ...PYTEST.slice(1), '--cov-context=test']];
     expect(await compareFollowed({ files: FILES, commands, later: `${REPORT} --contexts=test_b` })).toContain('25%');
   });
 
