@@ -119,7 +119,7 @@ export const pipeline: Action<typeof PIPELINE> = {
     const run = await openRun(context, which, options);
     const jobs = name === undefined ? undefined : [name];
     // The request is checked here first, because the node's refusal is the same for a wrong name and a wrong state.
-    const { decisions } = decideRetry(run, jobs ?? null, await readClusterLevel(run.client));
+    const { decisions } = decideRetry(run, jobs ?? null, await readClusterLevel(run.client), Date.now());
     // The retry resets failed manual jobs, such as a deployment, so that they wait to be played again. They are still
     // required to succeed, because the command would otherwise exit with 0.
     const blocking = resetJobs(run.state(), run.state(decisions)).filter(({ optional }) => !optional);

@@ -84,8 +84,10 @@ class PipelineRequests implements PipelineEvaluation {
   async decide(identity: Identity, id: GroupId, action: PipelineAction, signal: AbortSignal): Promise<StartedJobsView> {
     const { replica } = this.#context;
     for (let tries = 1; ; tries += 1) {
+      await replica.barrier();
+      const at = replica.state.cluster?.clock ?? 0;
       const { jobs, decisions, adopt } = await this.#ask(identity, id, signal, (calls, access) =>
-        calls.decide(access, action),
+        calls.decide(access, action, at),
       );
       const ifEnded = action.kind === 'retry' ? 'reopen' : 'keep';
       const results = await replica.propose(identity.principal, [

@@ -57,7 +57,8 @@ export interface ThreadCalls {
   changed(task: number, job: string | null, index: number): Promise<void>;
   listJobs(access: PipelineAccess, page: JobsPage): Promise<PipelineJobsView>;
   jobDefinition(access: PipelineAccess, job: string): Promise<JobDefinitionView>;
-  decide(access: PipelineAccess, action: PipelineAction): Promise<StoredDecisions>;
+  /** @param at the time of the log, which orders the action among submissions even if this node's clock is wrong */
+  decide(access: PipelineAccess, action: PipelineAction, at: number): Promise<StoredDecisions>;
   interrupt(access: PipelineAccess): Promise<void>;
 }
 

@@ -7,15 +7,21 @@ import { pipelineSubject } from '../../pipelines/start-pipeline.ts';
 import type { StoredDecisions, PipelineAction } from './calls.ts';
 
 /** Stores which jobs are played or retried. That has no effect until the group names the stored decisions. */
-export async function decide(client: QuorateClient, id: string, action: PipelineAction): Promise<StoredDecisions> {
+export async function decide(
+  client: QuorateClient,
+  id: string,
+  action: PipelineAction,
+  at: number,
+): Promise<StoredDecisions> {
   const run = await StoredRun.open(client, id);
   const { decisions, jobs } =
     action.kind === 'retry'
-      ? decideRetry(run, action.jobs, await readClusterLevel(client))
+      ? decideRetry(run, action.jobs, await readClusterLevel(client), at)
       : decidePlay(
           run,
           playableJobs(run.state(), action.job),
           Object.entries(action.variables).map(([key, value]) => ({ key, value })),
+          at,
         );
   const { commit = null, ref = null, source = null } = pipelineSubject(run.record);
   return {

@@ -42,7 +42,7 @@ parent.serve<ThreadCalls>({
   changed: async (task, job, index) => drives.get(task)?.changed(job, index),
   listJobs: (access, page) => lists.page(clientFor(access), access.pipeline, page).catch(rethrow),
   jobDefinition: (access, job) => readJobDefinition(clientFor(access), access.pipeline, job).catch(rethrow),
-  decide: (access, action) => decide(clientFor(access), access.pipeline, action).catch(rethrow),
+  decide: (access, action, at) => decide(clientFor(access), access.pipeline, action, at).catch(rethrow),
   async interrupt(access) {
     await StoredRun.open(clientFor(access), access.pipeline).then(interrupt).catch(rethrow);
   },

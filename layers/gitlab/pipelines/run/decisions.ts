@@ -45,16 +45,18 @@ export function playableJobs(state: PipelineState, name: string): readonly Pipel
 /**
  * Returns the decisions that play the jobs. A job that is played again keeps the earlier variables for which it gets no
  * new value.
+ * @param at the time of the cluster's log
  */
 export function decidePlay(
   { decisions }: Run,
   jobs: readonly PipelineJobState[],
   variables: readonly CiVariable[],
+  at: number,
 ): Decided {
   const played = { ...decisions.played };
   for (const { path, generation, resetWith } of jobs) {
     const kept = (resetWith ?? []).filter(({ key }) => !variables.some((given) => given.key === key));
-    played[hashJobPath(path)] = { generation, variables: [...kept, ...variables], byNameAt: Date.now() };
+    played[hashJobPath(path)] = { generation, variables: [...kept, ...variables], byNameAt: at };
   }
   return { decisions: { ...decisions, played }, jobs: jobs.map(fullName) };
 }
@@ -66,9 +68,10 @@ export function decidePlay(
  * @param level the level of the cluster. A leader of version 0.4 ignores `Decisions.reset`, and would start a reset job
  * that was given with `--play`. So below level 5, a manual job that has run is left as it is, and is retried only by
  * name.
+ * @param at the time of the cluster's log
  * @throws UsageError if there is no such job, Rejection `wrongState` if none would run or become playable
  */
-export function decideRetry(run: Run, given: readonly string[] | null, level: number): Decided {
+export function decideRetry(run: Run, given: readonly string[] | null, level: number, at: number): Decided {
   // Refuse during a cancellation, because the jobs that are still stopping would end as cancelled after the retry.
   if (run.group.state === 'closed' && run.group.cancelledBy !== null)
     throw new Rejection('wrongState', 'the jobs of the pipeline are still being cancelled; try again');
@@ -78,7 +81,7 @@ export function decideRetry(run: Run, given: readonly string[] | null, level: nu
   const selected = new Set(given === null ? failed : given.flatMap((name) => retryableJobs(state, name)));
   for (const { child } of selected) if (child !== null) for (const inner of allJobs(child)) selected.delete(inner);
   const jobs = [...selected];
-  const repeated = withNextGeneration(run.decisions, jobs, given === null ? {} : { byNameAt: Date.now() });
+  const repeated = withNextGeneration(run.decisions, jobs, given === null ? {} : { byNameAt: at });
   const withResets = given === null ? withManualJobsReset(repeated, jobs) : repeated;
   const decisions = canReset ? withResets : { retried: withResets.retried, played: withResets.played };
   const names = new Set(jobs.map(fullName));

@@ -66,7 +66,7 @@ export interface Decisions {
 interface Play {
   readonly generation: number;
   readonly variables: readonly CiVariable[];
-  /** When a user has played or retried this job by its name, in milliseconds. */
+  /** When a user has played or retried this job by its name. It is the time of the log, like that of a submission. */
   readonly byNameAt?: number;
 }
 

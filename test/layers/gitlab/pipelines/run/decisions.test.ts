@@ -45,13 +45,13 @@ async function runOf(config: object, child: object = { x: job(), y: job({ stage:
       }
     },
     retry(...names: string[]) {
-      const { decisions, jobs } = decideRetry(run, names.length === 0 ? null : names, run.level);
+      const { decisions, jobs } = decideRetry(run, names.length === 0 ? null : names, run.level, 1);
       run.decisions = decisions;
       run.group = { ...run.group, state: 'open', cancelledBy: null };
       return jobs;
     },
     play(name: string, variables: Record<string, string> = {}) {
-      run.decisions = decidePlay(run, playableJobs(run.state(), name), variableList(variables)).decisions;
+      run.decisions = decidePlay(run, playableJobs(run.state(), name), variableList(variables), 1).decisions;
     },
     due: (...played: string[]): string[] => dueJobs(run.state(), played).map((one) => fullName(one.job)),
     statuses: () => Object.fromEntries(allJobs(run.state()).map((one) => [fullName(one), one.status])),
@@ -71,6 +71,13 @@ describe('a retry', () => {
     run.end({ a: 'succeeded' });
     expect(run.statuses()['c']).toBe('ready');
     expect(() => run.retry()).toThrow('no failed or cancelled job');
+  });
+
+  it('by name has the time of the log, and not that of this machine', async () => {
+    const run = await runOf(STAGES);
+    run.end({ a: 'failed', b: 'succeeded' });
+    const { decisions } = decideRetry(run, ['a'], run.level, 1234);
+    expect(Object.values(decisions.played)).toMatchObject([{ byNameAt: 1234 }]);
   });
 
   it('continues a cancelled pipeline once its jobs have stopped', async () => {
