@@ -48,7 +48,14 @@ import {
   projectsOfGroup,
   repeatedRequest,
 } from '../../../src/state/layer.ts';
-import { type Caller, type ChangeSet, type ClusterState, type CommandResult, mayIn } from '../../../src/state/index.ts';
+import {
+  type Caller,
+  type ChangeSet,
+  type ClusterState,
+  type CommandResult,
+  identify,
+  mayIn,
+} from '../../../src/state/index.ts';
 import { notePipelineResult } from './alerts.ts';
 import { putEvent, withdrawTrustIfDisconnected } from './repository-events.ts';
 import { findPipelineOrigin } from './pipeline-origin.ts';
@@ -298,7 +305,12 @@ export const resumePipeline = defineLogCommand({
         index: now.index,
       });
     if (ifEnded === 'reopen') reopenPipeline(changes, id, owner);
-    else if (known !== undefined) putPipeline(changes, { ...(runs ? wokenPipeline(known) : known), owner });
+    else if (known !== undefined) {
+      // Watching a connected repository's pipeline must not put the caller's limits on its later jobs.
+      const keepsOwner =
+        known.event !== undefined && decisions === undefined && !isRefusal(identify(state, known.owner, now.at));
+      putPipeline(changes, { ...(runs ? wokenPipeline(known) : known), owner: keepsOwner ? known.owner : owner });
+    }
     return DONE;
   },
 });

@@ -13,6 +13,7 @@ import {
   type RepositoryEvent,
 } from '../rules/forges/repository-event.ts';
 import { isFinished, type Pipeline } from '../rules/pipelines/pipeline.ts';
+import { OWNER_ENDED } from './repository-problem.ts';
 import { GitlabTables } from './tables.ts';
 
 /** Stores a changed event, whose statuses then have to be posted again. */
@@ -26,15 +27,15 @@ export function putEvent(changes: ChangeSet, event: Omit<RepositoryEvent, 'index
   const past = repositoryEvents.by.past.of(event.repository);
   if (past.size <= LIMITS.repositoryEvents) return;
   // The oldest event without a pipeline gives way. One whose status is not yet posted does so only as a last resort, and
-  // so does the last one of an open pull request, which would have to run again.
+  // so does the last one of a ref if it would have to run again: for an open pull request, or after a new connection.
   const isOverfull = past.size > LIMITS.repositoryUnreported;
-  const isLastOfRequest = ({ id, repository, ref }: RepositoryEvent): boolean =>
+  const isStillNeeded = ({ id, repository, ref, stage }: RepositoryEvent): boolean =>
     ref !== null &&
-    parseRef(ref).kind === 'pullRequest' &&
+    (parseRef(ref).kind === 'pullRequest' || (stage.kind === 'failed' && stage.reason === OWNER_ENDED)) &&
     repositoryHeads.get(headKey({ repository, ref }))?.event === id;
   const oldest = past
     .from()
-    .find((one) => one.id !== event.id && (isOverfull || (one.isReported && !isLastOfRequest(one))));
+    .find((one) => one.id !== event.id && (isOverfull || (one.isReported && !isStillNeeded(one))));
   if (oldest !== undefined) removeEvent(changes, oldest);
 }
 

@@ -1,7 +1,9 @@
 import { expect, it } from 'vitest';
 import { hasStatus } from '../../../../layers/gitlab/rules/forges/repository-event.ts';
+import { OWNER_ENDED } from '../../../../layers/gitlab/state/repository-problem.ts';
 import { GitlabTables } from '../../../../layers/gitlab/state/tables.ts';
 import { ROLES } from '../../../../src/access/grants.ts';
+import { LIMITS } from '../../../../src/base/limits.ts';
 import { bearer, cancel, createToken, jobId, setProject, submit, TestReplica } from '../../../src/builders.ts';
 import { createPipeline, notePipeline, pipelineOf } from '../../../src/pipeline-builders.ts';
 import { commitId, connectRepository, REPOSITORY_COMMANDS } from '../../../src/repository-builders.ts';
@@ -135,6 +137,37 @@ it.each([false, true])('prepares an event again for a new owner, also if its job
   replica.local(createToken('next', ROLES.maintainer));
   expect(replica.propose(bearer('next'), [connectRepository('app')])).toMatchObject([{ ok: true }]);
   expect(repositoryEvents.get('e1')?.stage.kind).toBe('received');
+});
+
+it('keeps a push that a new connection will repeat, however many events follow', () => {
+  const { replica, repositoryEvents } = connected();
+  const { receiveRepositoryEvent, advanceRepositoryEvent, noteEventsReported } = REPOSITORY_COMMANDS;
+  const end = (event: string, previous: string | null, stage: object) => {
+    const step = { kind: 'end', stage, isRefGone: false };
+    const indexOf = () => repositoryEvents.get(event)!.index;
+    replica.system({ ...advanceRepositoryEvent, event, index: indexOf(), previous, step } as never);
+    replica.system({ ...noteEventsReported, events: [{ id: event, index: indexOf() }] });
+  };
+  replica.system(receiveRepositoryEvent);
+  prepare(replica);
+  end('e1', 'e1', { kind: 'failed', reason: OWNER_ENDED });
+  for (let number = 0; number <= LIMITS.repositoryEvents; number += 1) {
+    replica.system({ ...receiveRepositoryEvent, event: `later${number}`, ref: 'refs/heads/other' });
+    end(`later${number}`, null, { kind: 'ignored', reason: 'unchanged' });
+  }
+  expect(repositoryEvents.has('later0')).toBe(false);
+  expect(repositoryEvents.has('e1')).toBe(true);
+});
+
+it('leaves a pipeline its owner if somebody else only watches it', () => {
+  const { replica } = connected();
+  replica.local(createPipeline(1));
+  const pipeline = pipelineOf(replica, 1);
+  replica.state.of(GitlabTables).pipelines.set(pipeline.id, { ...pipeline, event: 'e1' });
+  replica.local(createToken('watcher', ROLES.submitter));
+  const resume = { kind: 'resumePipeline', id: pipeline.id, ifEnded: 'keep' } as const;
+  expect(replica.propose(bearer('watcher'), [resume])).toMatchObject([{ ok: true }]);
+  expect(pipelineOf(replica, 1).owner).toEqual(pipeline.owner);
 });
 
 it('keeps a push pending until its project has room for a job', () => {
