@@ -131,7 +131,14 @@ function withIgnoreFile(folder: string, path: string, above: readonly IgnoreFile
     if (code === 'ENOENT' || code === 'EISDIR') return above;
     throw error;
   }
-  return [...above, { at: path === '' ? '' : `${path}/`, rules: ignore().add(text) }];
+  const rules = ignore({ ignorecase: ignoresCase(folder) }).add(text);
+  return [...above, { at: path === '' ? '' : `${path}/`, rules }];
+}
+
+/** Whether the file system of a folder with a `.gitignore` ignores case. Only there do the patterns of git ignore it. */
+function ignoresCase(folder: string): boolean {
+  const inodeOf = (name: string): number | undefined => lstatSync(join(folder, name), { throwIfNoEntry: false })?.ino;
+  return inodeOf('.GITIGNORE') === inodeOf('.gitignore');
 }
 
 /**

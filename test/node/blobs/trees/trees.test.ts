@@ -225,6 +225,7 @@ describe('what git ignores', () => {
       '.gitignore': '*.log\n/build\nnode_modules/\n!keep.log\ndoc/*.txt\n# comment\n\\#odd\n',
       'a.log': '',
       'keep.log': '',
+      'upper.LOG': '',
       'build/out': '',
       'sub/build/in': '',
       'sub/.gitignore': '!special.log\n*.tmp\n',
