@@ -52,7 +52,8 @@ export class JobKeys {
     const secrets = Object.fromEntries(
       secretsOf(spec).map(({ name }) => [name, this.#fingerprint(plan.project, name)]),
     );
-    const visible = [JSON.stringify(spec), ...(spec.secrets ?? []).map((name) => this.#reveal(plan.project, name))];
+    // The credentials of images count too, because the job can pass them to its children.
+    const visible = [JSON.stringify(spec), ...secretsOf(spec).map(({ name }) => this.#reveal(plan.project, name))];
     if (visible.some((text) => mentionsToken(state, text))) throw new Rejection('notSupported', OTHER_TOKEN);
     const memoryRule = memoryRuleOf(state, plan.queue);
     const [outputs, images] = await Promise.all([

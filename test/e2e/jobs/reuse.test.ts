@@ -686,6 +686,20 @@ describe('reuse', needs('sandboxes'), () => {
       expect(alone.code).not.toBe(0);
     });
 
+    it('has no key if the credentials of its image are another token', async () => {
+      const { project, client, specOf } = await team();
+      const admin = await cluster().client(...cluster().nodes);
+      const grants = [{ projects: [project], scopes: [...ROLES.submitter] }];
+      const { token } = await admin.tokens.create({ name: `${project}-other`, grants });
+      await client.secrets.set({ project, name: 'LOGIN' }, `token:${token}`);
+      const image = { name: `registry.invalid/app@sha256:${'0'.repeat(64)}`, credentials: 'LOGIN' };
+      // No machine matches, so none asks for the image.
+      const { id } = await client.jobs.submit(specOf('true', { image, constraints: ['absent == yes'] }));
+      const reuse = await waitUntil('the look-up', async () => (await client.jobs.get(id)).reuse ?? null);
+      await client.jobs.cancel(id);
+      expect(reuse).toMatchObject({ cause: 'noKey', detail: expect.stringContaining('besides its own') });
+    });
+
     it('runs again if its run uses another token', async () => {
       const { quorate, project, client } = await team();
       const admin = await cluster().client(...cluster().nodes);
