@@ -109,7 +109,7 @@ export function buildProgram(
     .showSuggestionAfterError()
     .configureHelp({ sortSubcommands: false, showGlobalOptions: false })
     .configureOutput({
-      outputError: (text, write) => write(describeUsageError(text)),
+      outputError: (text, write) => write(describeUsageError(withoutArguments(text))),
       writeOut: (text) => writeHelp(context.stdout, text),
       writeErr: (text) => writeHelp(context.stderr, text),
     })
@@ -141,6 +141,11 @@ function describeUsageError(text: string): string {
   return text.replace(/^error: ([^\n]*)(?:\n\(Did you mean ([^)]*)\?\))?/, (_, what: string, meant?: string) => {
     return `quorate: ${what}${meant === undefined ? '' : `; did you mean ${meant}?`} (usage)`;
   });
+}
+
+/** Removes the list of arguments from the parser's message that there are too many, because one may be a secret. */
+function withoutArguments(message: string): string {
+  return message.replace(/^(error: too many arguments.*? but got \d+): .*\./s, '$1.');
 }
 
 function showHelpAfterErrors(command: Command, path: string): void {
@@ -175,6 +180,8 @@ function pathOf(program: Command, args: readonly string[]): string {
 }
 
 function usageErrorOf({ code, message }: CommanderError, next: string): Error {
-  const what = message.replace(/^error: /, '').replace(/\n\(Did you mean (.*)\?\)$/, '; did you mean $1?');
+  const what = withoutArguments(message)
+    .replace(/^error: /, '')
+    .replace(/\n\(Did you mean (.*)\?\)$/, '; did you mean $1?');
   return new UsageError(code === 'commander.help' ? 'no command was given' : what, next);
 }

@@ -53,6 +53,12 @@ describe('an alias', () => {
   });
 });
 
+it.each(['', ' --json'])('does not print an argument that is one too many, which may be a secret%s', async (flag) => {
+  const { stdout, stderr } = await quorate(`secret set NAME hunter2${flag}`);
+  expect(stdout + stderr).toContain('too many arguments');
+  expect(stdout + stderr).not.toContain('hunter2');
+});
+
 describe('an unknown command', () => {
   it.each([
     ['pool remove small', "'pool remove'; did you mean pool delete?"],
