@@ -24,8 +24,13 @@ const PROGRAM = `
   const { assert } = await import(process.argv[1]);
   for (const [folder, breaks] of JSON.parse(process.argv[2])) {
     const { PROMISES, RUNS } = await import(join(folder, 'test/src/scheduling/promises.ts'));
-    const checked = assert(PROMISES[breaks].holds, { seed: 1, numRuns: RUNS, endOnFailure: true });
-    console.log(await checked.then(() => 'missed', () => 'found'));
+    try {
+      await assert(PROMISES[breaks].holds, { seed: 1, numRuns: RUNS, endOnFailure: true });
+      console.log('missed');
+    } catch (error) {
+      if (!error.message.startsWith('Property failed after')) throw error;
+      console.log('found');
+    }
   }
 `;
 
