@@ -108,6 +108,10 @@ Without a job, failed manual jobs wait until you play them again.`,
       description: 'watch a pipeline, and let it continue with your token',
       operands: ID,
       flags: { ...WORKING_COPY, ...SOURCE_FLAGS, ...FOLLOW_FLAGS },
+      epilog: `
+  quorate pipeline resume
+
+The pipeline of a connected repository gets your token only if it is stuck.`,
     },
     list: {
       description: 'list pipelines, newest first',

@@ -20,14 +20,17 @@ import {
 } from '../../../src/base/checks.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { isRefusal, type Refusal, refuse } from '../../../src/base/refusal.ts';
+import type { Timestamp } from '../../../src/base/time.ts';
 import { nameKey, PIPELINE_SPACE } from '../../../src/content/content-name.ts';
 import { closeGroup, createGroup } from '../../../src/jobs/group.ts';
 import {
   expiryOfPipeline,
   GROUP_LABELS,
   isFinished,
+  isStuck,
   isUnderWay,
   OWN_SECRET,
+  type Pipeline,
   type PipelineSubject,
   wokenPipeline,
 } from '../rules/pipelines/pipeline.ts';
@@ -259,7 +262,10 @@ export const cancelPipeline = defineLogCommand({
 
 const isAdoption = shape({ ...SUBJECT_FIELDS, secrets: listOf(LIMITS.jobSecrets, isOwnSecret) });
 
-/** Makes the caller the owner of a pipeline. A group that version 0.2 created for a pipeline becomes one. */
+/**
+ * Makes the caller the owner of a pipeline, unless it `needsNoNewOwner`. A group that version 0.2 created for a pipeline
+ * becomes one.
+ */
 export const resumePipeline = defineLogCommand({
   kind: 'resumePipeline',
   fields: {
@@ -306,15 +312,18 @@ export const resumePipeline = defineLogCommand({
       });
     if (ifEnded === 'reopen') reopenPipeline(changes, id, owner);
     else if (known !== undefined) {
-      // Watching a connected repository's pipeline must not put the caller's limits on its later jobs.
-      const keepsOwner =
-        known.event !== undefined && decisions === undefined && !isRefusal(identify(state, known.owner, now.at));
+      const keepsOwner = decisions === undefined && needsNoNewOwner(state, known, now.at);
       putPipeline(changes, { ...(runs ? wokenPipeline(known) : known), owner: keepsOwner ? known.owner : owner });
     }
     return DONE;
   },
 });
 export type ResumePipelineCommand = CommandOf<typeof resumePipeline>;
+
+/** Whether a connected repository's pipeline is in order, so that watching it must not add the limits of a caller. */
+function needsNoNewOwner(state: ClusterState, pipeline: Pipeline, at: Timestamp): boolean {
+  return pipeline.event !== undefined && !isStuck(pipeline) && !isRefusal(identify(state, pipeline.owner, at));
+}
 
 function auditedAction({ decisions, ifEnded }: ResumePipelineCommand): string {
   if (decisions === undefined) return 'resumePipeline';

@@ -70,12 +70,15 @@ export function refuseReopening(state: ClusterState, id: GroupId): Refusal | nul
   return refuse('wrongState', 'the jobs of the pipeline are still being cancelled; try again');
 }
 
-/** Refuses to delete a job of a connected repository's unfinished pipeline, whose statuses come from all of its jobs. */
+/** Refuses to delete a job before a forge has the last statuses of its pipeline, which come from all of its jobs. */
 export function refuseDeletion(state: ClusterState, { group }: JobPlan): Refusal | null {
-  const pipeline = group === null ? undefined : state.of(GitlabTables).pipelines.get(group);
-  if (pipeline?.event === undefined || isFinished(pipeline) || isDisconnected(state, pipeline)) return null;
-  const problem = 'the pipeline of the job has not ended, and its statuses need the job';
-  return refuse('wrongState', `${problem}; wait, or run: quorate pipeline cancel ${pipeline.id}`);
+  const { pipelines, repositoryEvents } = state.of(GitlabTables);
+  const pipeline = group === null ? undefined : pipelines.get(group);
+  const event = pipeline?.event === undefined ? undefined : repositoryEvents.get(pipeline.event);
+  if (pipeline === undefined || event === undefined) return null;
+  if (isFinished(pipeline) && !pipeline.isEstimate && event.isReported) return null;
+  const remedy = isFinished(pipeline) ? 'try again later' : `wait, or run: quorate pipeline cancel ${pipeline.id}`;
+  return refuse('wrongState', `the forge lacks the last statuses of the job's pipeline, which need the job; ${remedy}`);
 }
 
 /** Refuses to let a pipeline run again while too many others do. */

@@ -435,12 +435,9 @@ describe(
       const deploy = { stage: 'deploy', script: 'true', when: 'manual', allow_failure: false };
       const repo = await connectNew(cluster(), gitea, 'kept', { check: CHECK, deploy });
       const commit = repo.push('change', { other: '' });
-      const { id, spec } = await repo.submittedJob(commit, 'check');
+      const { id } = await repo.submittedJob(commit, 'check');
       await repo.client.jobs.wait(id);
-      expect((await repo.quorate(['job', 'delete', id])).stderr).toContain('its statuses need the job');
-      await repo.client.pipelines.cancel(spec.group!);
-      const deleted = await repo.quorate(['job', 'delete', id]);
-      expect(deleted.code, deleted.stderr).toBe(0);
+      expect((await repo.quorate(['job', 'delete', id])).stderr).toContain('which need the job');
     });
 
     it('is not played or retried after a new connection, which could not change its status', async () => {
@@ -746,7 +743,7 @@ describe(
     });
 
     it('goes back by the name of a trigger job whose child has had a retry', async () => {
-      const repo = await connectNew(cluster(), gitea, 'again', { check: CHECK });
+      const repo = await connectNew(cluster(), gitea, 'repeated-step', { check: CHECK });
       const deploy = { trigger: { include: 'child.yml', strategy: 'depend' }, environment: 'production' };
       const older = repo.push('release', {
         '.gitlab-ci.yml': JSON.stringify({ deploy }),

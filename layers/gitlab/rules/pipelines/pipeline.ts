@@ -115,9 +115,13 @@ export function waitsForRoom(problem: string): boolean {
   return problem.startsWith(NO_ROOM);
 }
 
-/** Whether a pipeline will go on without the help of a person. */
-export function isUnderWay({ status, problem }: Pick<PipelineSummary, 'status' | 'problem'>): boolean {
-  return status === 'running' && (problem === null || waitsForRoom(problem));
+/** Whether a pipeline has a problem other than a lack of room. The controller may still overcome it. */
+export function isStuck({ problem }: Pick<PipelineSummary, 'problem'>): boolean {
+  return problem !== null && !waitsForRoom(problem);
+}
+
+export function isUnderWay(summary: Pick<PipelineSummary, 'status' | 'problem'>): boolean {
+  return summary.status === 'running' && !isStuck(summary);
 }
 
 export function isFinished({ status }: Pick<PipelineSummary, 'status'>): boolean {

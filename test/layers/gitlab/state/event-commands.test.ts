@@ -4,6 +4,7 @@ import { OWNER_ENDED } from '../../../../layers/gitlab/state/repository-problem.
 import { GitlabTables } from '../../../../layers/gitlab/state/tables.ts';
 import { ROLES } from '../../../../src/access/grants.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
+import { refuseDeletion } from '../../../../src/state/index.ts';
 import { bearer, cancel, createToken, jobId, setProject, submit, TestReplica } from '../../../src/builders.ts';
 import { createPipeline, notePipeline, pipelineOf } from '../../../src/pipeline-builders.ts';
 import { commitId, connectRepository, REPOSITORY_COMMANDS } from '../../../src/repository-builders.ts';
@@ -159,15 +160,30 @@ it('keeps a push that a new connection will repeat, however many events follow',
   expect(repositoryEvents.has('e1')).toBe(true);
 });
 
-it('leaves a pipeline its owner if somebody else only watches it', () => {
+it.each([null, 'no access'])('gives a pipeline to its watcher only if it has a problem (%s)', (problem) => {
   const { replica } = connected();
   replica.local(createPipeline(1));
   const pipeline = pipelineOf(replica, 1);
-  replica.state.of(GitlabTables).pipelines.set(pipeline.id, { ...pipeline, event: 'e1' });
+  replica.state.of(GitlabTables).pipelines.set(pipeline.id, { ...pipeline, event: 'e1', problem });
   replica.local(createToken('watcher', ROLES.submitter));
   const resume = { kind: 'resumePipeline', id: pipeline.id, ifEnded: 'keep' } as const;
   expect(replica.propose(bearer('watcher'), [resume])).toMatchObject([{ ok: true }]);
-  expect(pipelineOf(replica, 1).owner).toEqual(pipeline.owner);
+  expect(pipelineOf(replica, 1).owner.id).toBe(problem === null ? pipeline.owner.id : 'token:watcher');
+});
+
+it.each([
+  [{ status: 'manual' }, true, false],
+  [{ status: 'canceled', isEstimate: true }, true, false],
+  [{ status: 'success' }, false, false],
+  [{ status: 'success' }, true, true],
+] as const)('deletes a job only once its statuses are final (%j, reported: %s)', (summary, isReported, isAllowed) => {
+  const { replica, repositoryEvents } = connected();
+  replica.system(REPOSITORY_COMMANDS.receiveRepositoryEvent);
+  replica.local(createPipeline(1));
+  const pipeline = pipelineOf(replica, 1);
+  replica.state.of(GitlabTables).pipelines.set(pipeline.id, { ...pipeline, ...summary, event: 'e1' });
+  repositoryEvents.set('e1', { ...repositoryEvents.get('e1')!, isReported });
+  expect(refuseDeletion(replica.state, { group: pipeline.id } as never) === null).toBe(isAllowed);
 });
 
 it('keeps a push pending until its project has room for a job', () => {
