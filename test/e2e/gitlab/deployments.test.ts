@@ -40,6 +40,9 @@ it('asks before local changes get protected variables, but only in a terminal', 
   copy.git('update-ref', 'refs/remotes/upstream/main', 'origin/main');
   copy.git('update-ref', '-d', 'refs/remotes/origin/main');
   expect((await run()).stderr).toContain('this run has local changes: unpushed commits');
+  copy.git('update-ref', '-d', 'refs/remotes/upstream/main');
+  copy.git('update-ref', 'refs/remotes/origin/feature', 'HEAD');
+  expect((await run()).stderr).toContain('this run has local changes: commits that may not be pushed');
 });
 
 it('warns before an outdated deployment, never repeats it, and records it', async () => {

@@ -6,11 +6,11 @@ import type { Checkout } from './checkout.ts';
 import { submoduleName } from './submodule-name.ts';
 
 /** What a pipeline runs on that the server of its repository does not have. */
-export type LocalChanges = 'uncommitted files' | 'unpushed commits';
+export type LocalChanges = 'uncommitted files' | 'unpushed commits' | 'commits that may not be pushed';
 
 /**
- * Returns the kind of local changes that a checkout has, or null if it has none. In a repository that tracks no
- * remote branches, as one on a server, every commit counts as pushed.
+ * Returns the kind of local changes that a checkout has, or null if it has none. If no remote branch is known
+ * to compare with, a commit counts as pushed only in a server's repository, or if the last fetch has brought it.
  */
 export async function findLocalChanges(
   checkout: Checkout,
@@ -24,11 +24,16 @@ export async function findLocalChanges(
   if (env['GITHUB_SHA'] === commit) return null;
   const firstRef = (...filters: readonly string[]): Promise<string | null> =>
     checkout.query('for-each-ref', '--count=1', ...filters);
-  const own = `refs/remotes/origin/${branch}`;
-  const remotes = (await firstRef('refs/remotes/origin')) === null ? 'refs/remotes' : 'refs/remotes/origin';
-  const pushed = branch && (await checkout.query('show-ref', '--verify', own)) !== null ? own : remotes;
-  if ((await firstRef(pushed)) === null) return null;
-  return (await firstRef(`--contains=${commit}`, pushed)) === null ? 'unpushed commits' : null;
+  const places = branch ? [`origin/${branch}`, `*/${branch}`] : ['origin', ''];
+  for (const refs of places.map((place) => `refs/remotes/${place}`)) {
+    if ((await firstRef(refs)) === null) continue;
+    return (await firstRef(`--contains=${commit}`, refs)) === null ? 'unpushed commits' : null;
+  }
+  const isOnServer =
+    (await checkout.query('rev-parse', '--is-bare-repository')) === 'true' || (await checkout.query('remote')) === null;
+  if (!branch || isOnServer) return null;
+  const isFetched = (await checkout.query('rev-parse', '--verify', '--quiet', 'FETCH_HEAD')) === commit;
+  return isFetched ? null : 'commits that may not be pushed';
 }
 
 /** Jobs get the working copies of submodules, whose changes the tree of the project does not show. */
