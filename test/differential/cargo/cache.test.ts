@@ -10,7 +10,7 @@ import { WITH_PATHS } from './crates.ts';
 /** A build script that fails if it finds its own output or the program of an earlier run. */
 const ONCE = `fn main() {
   let out = std::path::PathBuf::from(std::env::var("OUT_DIR").unwrap());
-  assert!(!out.join("../../../two").exists());
+  assert!(!out.ancestors().any(|folder| folder.join("two").is_file()));
   std::fs::create_dir(out.join("generated")).unwrap();
   println!("cargo:rerun-if-changed=build.rs");
 }`;

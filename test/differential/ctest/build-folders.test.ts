@@ -9,7 +9,7 @@ import { needs } from '../../support/needs/needs.ts';
 import { projectFolder } from '../../support/workloads/project-folder.ts';
 
 describe('with CTest', needs('cmake'), () => {
-  const LISTS = 'project(p NONE)\nenable_testing()\nadd_test(passes true)';
+  const LISTS = 'cmake_minimum_required(VERSION 3.20)\nproject(p NONE)\nenable_testing()\nadd_test(passes true)';
 
   /** Runs the command like a worker of a cluster. @param folder that of the user */
   async function runOnWorker(command: readonly string[], work: string, folder: string, exports = '') {

@@ -70,12 +70,13 @@ quorate_remove_own_output() {
   done 2>/dev/null)
   quorate_hex='[0-9a-f][0-9a-f][0-9a-f][0-9a-f]'
   for _profile in "$_target"/* "$_target"/*/*; do
-    [ -d "$_profile/deps" ] || continue
+    [ -d "$_profile/deps" ] || [ -f "$_profile/.cargo-lock" ] || continue
     rm -rf "$_target/tmp" "$_profile/examples" || exit
     find "$_profile" -maxdepth 1 -type f -perm -100 ! -name '*.*' -exec rm {} + || exit
     for _name in $_generating; do
+      # Cargo 1.100 has one folder for each package, and earlier versions have one for each of its hashes.
       # shellcheck disable=SC2086 # The variable is a pattern.
-      rm -rf "$_profile/build/$_name"-$quorate_hex$quorate_hex$quorate_hex$quorate_hex
+      rm -rf "$_profile/build/$_name" "$_profile/build/$_name"-$quorate_hex$quorate_hex$quorate_hex$quorate_hex
     done
   done
 }
