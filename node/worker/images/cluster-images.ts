@@ -72,9 +72,12 @@ export class ClusterImages {
   /**
    * Looks up an image in the cluster's registry. Returns null if the image is from elsewhere.
    * @throws Rejection `notFound` if the registry has the repository without this tag, because an image of the same name
-   * from elsewhere must not take its place
+   * from elsewhere must not take its place. Also for the name under which an image is stored, since admission does not
+   * know whose that is
    */
   async find(image: string): Promise<ClusterImage | null> {
+    if (image.startsWith(`${STORED_UNDER}/`))
+      throw new Rejection('notFound', `there is no registry ${STORED_UNDER}`, { field: 'image' });
     const wanted = clusterImage(image);
     if (wanted === null) return null;
     const { repository, reference } = wanted;

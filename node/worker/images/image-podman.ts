@@ -3,6 +3,7 @@ import { dirname, join } from 'node:path';
 import { z } from 'zod';
 import { Semaphore } from '../../../src/async/semaphore.ts';
 import { errorCode, Fault } from '../../../src/base/errors.ts';
+import { qualifiedImageName } from '../../../src/content/images/image-name.ts';
 import {
   type ImageEngineCall,
   bindEngineCall,
@@ -14,7 +15,7 @@ import {
   withLogin,
 } from './image-calls.ts';
 import { fullImageName, type ImageEngine, nameInRegistry } from './image-engine.ts';
-import { imageFrom, layersOf } from './inspected-image.ts';
+import { imageFrom, type InspectedImage, layersOf } from './inspected-image.ts';
 import { LeftoverLayers, LOADING_IMAGE_NAME } from './leftover-layers.ts';
 
 /** The names of podman's storage and run root within the folder for images. */
@@ -63,8 +64,9 @@ export async function openPodman(options: EngineOptions): Promise<ImageEngine> {
   return {
     folders: [folder],
     async inspect(name) {
-      const found = await inspectImage(call, fullImageName(name));
-      if (found === null) return null;
+      const full = fullImageName(name);
+      const found = await inspectImage(call, full);
+      if (found === null || (full.includes('@') && !isOfRepository(found, full))) return null;
       const layers = layersOf(found);
       if (layers === null) throw new Fault('diskFailed', `podman has no layers of ${name}`);
       return imageFrom({ ...found, Config: { ...(await unreportedFields(roots, found.Id)), ...found.Config } }, layers);
@@ -130,6 +132,13 @@ export async function openStorage(options: EngineOptions): Promise<ImageEngineCa
   };
   await inspectImage(call, ABSENT_IMAGE);
   return call;
+}
+
+/** Podman finds a digest under any name, which would give a job the image of another project or registry. */
+function isOfRepository({ RepoDigests }: InspectedImage, fullName: string): boolean {
+  // Podman stores the images of Docker Hub's earlier address under its present one.
+  const wanted = qualifiedImageName(fullName.replace(/^index\.(?=docker\.io\/)/, ''));
+  return (RepoDigests ?? []).some((stored) => qualifiedImageName(stored) === wanted);
 }
 
 function storageCalls(options: EngineOptions, runRoot: string): ImageEngineCall {

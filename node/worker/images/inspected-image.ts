@@ -3,6 +3,8 @@ import type { StoredImage } from './image-engine.ts';
 /** What `image inspect` of podman and docker prints. */
 export interface InspectedImage {
   readonly Id: string;
+  /** Each of its repositories with each of its digests, as `REPOSITORY@DIGEST`. */
+  readonly RepoDigests?: readonly string[] | null;
   readonly Os?: string;
   readonly Architecture?: string;
   readonly Variant?: string;

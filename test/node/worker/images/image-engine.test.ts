@@ -95,6 +95,19 @@ describe('podman', needs('containers'), () => {
     expect(stored()).toEqual({ layers: [], temporary: [] });
   });
 
+  it('finds an image by its digest only in its own repository', async () => {
+    const { engine, images, layer } = await setUp();
+    const { image } = await startImageRegistry([layer('a')]);
+    await engine.pull(image, pull);
+    const digest = (await callOf(images)(['image', 'inspect', '--format', '{{.Digest}}', image])).trim();
+    const other = image.replace(/\/.*/, '/other');
+    expect(await engine.inspect(`${image}@${digest}`)).not.toBeNull();
+    expect(await engine.inspect(`${other}@${digest}`)).toBeNull();
+    await engine.remove((await engine.inspect(image))?.id ?? '', []);
+    await engine.pull(`${image}@${digest}`, pull);
+    expect(await engine.inspect(`${image}@${digest}`)).not.toBeNull();
+  });
+
   it('leaves nothing of an image that cannot be pulled completely', async () => {
     const { engine, layer, stored } = await setUp();
     const damage = (bytes: Buffer) => (bytes.includes('bbb') ? Buffer.from(bytes).fill(1, 600, 700) : bytes);
@@ -137,6 +150,7 @@ describe('podman', needs('containers'), () => {
     const cluster = clusterWith('team/app:1', manifest, blobs);
     const image = await cluster.find('team/app:1');
     if (image === null) throw new Error('the cluster has it');
+    await expect(cluster.find(image.storedAs)).rejects.toMatchObject({ code: 'notFound' });
     const where = { temporary: join(images, 'tmp'), signal: pull.signal };
     const load = () => cluster.withLayout(image, where, (folder) => engine.load(image.storedAs, folder, pull.signal));
     await load();
