@@ -128,7 +128,8 @@ export const REQUIREMENTS = {
   ),
   pythonTools: python(
     'cloudpickle flit_core IPython mypy ruff',
-    'cloudpickle==3.1.3 flit_core==4.2.0 ipython==9.19.1 mypy==2.5.0 ruff==0.17.9',
+    // Dask refuses later versions of cloudpickle.
+    'cloudpickle==3.1.2 flit_core==4.2.0 ipython==9.19.1 mypy==2.5.0 ruff==0.17.9',
   ),
   pythonLibraries: python('dask joblib', 'dask==2027.1.0 joblib==1.6.0'),
   django: python('django', 'django==6.1.4'),
