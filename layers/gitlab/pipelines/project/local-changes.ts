@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFile } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
 import { git } from '../../../../node/client/git.ts';
 import type { VariableValues } from '../../rules/job/variables.ts';
 import type { Checkout } from './checkout.ts';
@@ -14,7 +15,7 @@ export type LocalChanges = 'uncommitted files' | 'unpushed commits' | 'commits t
  */
 export async function findLocalChanges(
   checkout: Checkout,
-  { CI_COMMIT_BRANCH: branch }: VariableValues,
+  event: VariableValues,
   env: NodeJS.ProcessEnv,
 ): Promise<LocalChanges | null> {
   const { commit } = checkout;
@@ -24,16 +25,36 @@ export async function findLocalChanges(
   if (env['GITHUB_SHA'] === commit) return null;
   const firstRef = (...filters: readonly string[]): Promise<string | null> =>
     checkout.query('for-each-ref', '--count=1', ...filters);
-  const places = branch ? [`origin/${branch}`, `*/${branch}`] : ['origin', ''];
+  const branch = await branchOf(checkout, event);
+  const places = branch === null ? ['origin', ''] : [`origin/${branch}`, `*/${branch}`];
   for (const refs of places.map((place) => `refs/remotes/${place}`)) {
     if ((await firstRef(refs)) === null) continue;
     return (await firstRef(`--contains=${commit}`, refs)) === null ? 'unpushed commits' : null;
   }
   const isOnServer =
     (await checkout.query('rev-parse', '--is-bare-repository')) === 'true' || (await checkout.query('remote')) === null;
-  if (!branch || isOnServer) return null;
-  const isFetched = (await checkout.query('rev-parse', '--verify', '--quiet', 'FETCH_HEAD')) === commit;
-  return isFetched ? null : 'commits that may not be pushed';
+  return isOnServer || (await isFetched(checkout, branch)) ? null : 'commits that may not be pushed';
+}
+
+/** Returns the branch of an event. Without one, the event names `HEAD` or the value of `--ref` in its place. */
+async function branchOf(checkout: Checkout, { CI_COMMIT_BRANCH: name }: VariableValues): Promise<string | null> {
+  if (!name || name === 'HEAD') return null;
+  if (name !== checkout.ref) return name;
+  const full = await checkout.query('rev-parse', '--verify', '--symbolic-full-name', '--end-of-options', name);
+  return full === null ? null : name;
+}
+
+/** Returns whether the last fetch has brought the commit of the checkout, and for a branch, as that branch. */
+async function isFetched(checkout: Checkout, branch: string | null): Promise<boolean> {
+  if (branch === null)
+    return (await checkout.query('rev-parse', '--verify', 'FETCH_HEAD^{commit}')) === checkout.commit;
+  const file = resolve(checkout.folder, (await checkout.query('rev-parse', '--git-path', 'FETCH_HEAD')) ?? '');
+  // The file is missing until the first fetch.
+  const fetched = await readFile(file, 'utf8').catch(() => '');
+  return fetched.split('\n').some((line) => {
+    const [commit, , source = ''] = line.split('\t');
+    return commit === checkout.commit && source.startsWith(`branch '${branch}' of `);
+  });
 }
 
 /** Jobs get the working copies of submodules, whose changes the tree of the project does not show. */
