@@ -1,3 +1,5 @@
+import { utimesSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { suiteOf } from '../../layers/test-runs/run/frameworks/suite-of.ts';
 import { needs } from '../../support/needs/needs.ts';
@@ -14,6 +16,19 @@ describe('JavaScript behind make', needs('make'), () => {
     flags: ['--framework', 'vitest'],
     ends: 'passed',
     reference: PRINTED,
+  });
+
+  compareWithFramework('a target with the name of a folder, into which a failing test writes', {
+    files: {
+      Makefile: 'test: program\n\tsh test/check\n',
+      program: '',
+      'test/check': 'touch test/scratch; rm test/scratch; echo CASE check failed; exit 1',
+    },
+    install: (folder) => utimesSync(join(folder, 'test'), 1e9, 1e9),
+    command: ['make', 'test'],
+    ends: 'failed',
+    reference: PRINTED,
+    nameOf: () => 'check',
   });
 
   test('takes the exit code of make in a script as that of a failed test', async () => {

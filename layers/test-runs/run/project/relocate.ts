@@ -5,6 +5,7 @@ import { shellCode } from '../../../../src/base/shell-code.ts';
 import { quote } from '../../../../src/base/text.ts';
 import type { WorkerSettings } from '../settings/settings.ts';
 import { longestFirst } from './copied-folders.ts';
+import { readFolderTimes } from './folder-times.ts';
 import { OUTSIDE, PROJECT, type ProjectFiles } from './project-files.ts';
 
 /** The file with the path of the work folder in which the project was prepared. */
@@ -18,6 +19,7 @@ const PREPARED_AGE_MS = 100 * 365 * 24 * 60 * 60 * 1000;
 /** The time before `INPUT_TIME` that is left for the sources which `--prepare` rewrites. */
 const REWRITTEN_SECONDS = 24 * 60 * 60;
 const PATHS_PER_COMMAND = 500;
+const IN_DEPENDENCIES = /(?:^|\/)(?:node_modules|site-packages)\//;
 
 const RELOCATE = shellCode(readFileSync(new URL('./relocate.sh', import.meta.url), 'utf8'));
 const SET_TIMES = shellCode(readFileSync(new URL('./set-times.sh', import.meta.url), 'utf8'));
@@ -55,25 +57,29 @@ export function correctionScript({ corrections }: Pick<ProjectFiles, 'correction
 /**
  * Returns a script that gives the sources modification times in the same order as on the user's machine. With equal
  * times, make would not rebuild a program that was built before the last edit. With `--prepare`, the ignored files get
- * the oldest times, so that it builds them again.
+ * the oldest times, so that it builds them again, and the folders stay new, because it may change their contents.
  */
 export function timesScript(
-  { sources, ignored }: Pick<ProjectFiles, 'sources' | 'ignored'>,
+  { root, sources, ignored }: Pick<ProjectFiles, 'root' | 'sources' | 'ignored'>,
   { prepare }: WorkerSettings,
 ): string {
   const ageOf = (path: string): number => (prepare !== undefined && ignored.has(path) ? PREPARED_AGE_MS : 0);
-  const newestFirst = sources
+  const isOwn = ({ path }: { readonly path: string }): boolean => !IN_DEPENDENCIES.test(path);
+  const files = sources
     .filter((entry) => entry.kind === 'file')
-    .filter(({ path }) => !/(?:^|\/)(?:node_modules|site-packages)\//.test(path))
-    .map(({ path, stamp }) => ({ path, ms: (stamp?.mtimeMs ?? 0) - ageOf(path), ctimeMs: stamp?.ctimeMs ?? 0 }))
-    .toSorted((a, b) => b.ms - a.ms);
+    .filter(isOwn)
+    .map(({ path, stamp }) => ({ path, ms: (stamp?.mtimeMs ?? 0) - ageOf(path), ctimeMs: stamp?.ctimeMs ?? 0 }));
+  const folders = prepare === undefined ? readFolderTimes({ root, sources }).filter(isOwn) : [];
+  const newestFirst = [...files, ...folders.map(({ path, mtimeMs }) => ({ path, ms: mtimeMs }))].toSorted(
+    (a, b) => b.ms - a.ms,
+  );
   const words: string[] = [];
   // Go's index trusts the size and time of a file, so each state of the sources gets other times, up to 9 years
   // earlier. `ctimeMs` shows a change even where all files have a fixed time, as in a job.
   const state = createHash('sha256')
-    .update(newestFirst.map(({ path }) => path).join('\0'))
-    .update(new Float64Array(newestFirst.map(({ ms }) => ms)))
-    .update(new Float64Array(newestFirst.map(({ ctimeMs }) => ctimeMs)));
+    .update(files.map(({ path }) => path).join('\0'))
+    .update(new Float64Array(files.map(({ ms }) => ms)))
+    .update(new Float64Array(files.map(({ ctimeMs }) => ctimeMs)));
   const shiftSeconds = Number.parseInt(state.digest('hex').slice(0, 7), 16);
   let seconds = INPUT_TIME / 1000 - REWRITTEN_SECONDS - shiftSeconds;
   for (const [at, { path, ms }] of newestFirst.entries()) {

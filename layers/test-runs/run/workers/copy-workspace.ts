@@ -15,6 +15,7 @@ import { ControlShell } from './control-shell.ts';
 import { BASE_FOLDER, SAVED_FOLDER, stepFolder } from './job-layout.ts';
 import {
   copyCommands,
+  datingCommand,
   DEFINE_LISTING,
   DETECT_STAT,
   differingPaths,
@@ -27,6 +28,7 @@ import {
   type ListedEntry,
   type ProjectListing,
   parseListing,
+  touchedFolders,
 } from './listing.ts';
 import { type ShellInput, type Shell, type Sink, supervise } from './run-step.ts';
 import { type FinishedStep, type StepControl, type StepFiles, WorkerLost, type Workspace } from './workspace.ts';
@@ -249,7 +251,8 @@ export class CopyWorkspace implements Workspace {
       (path) => !(isFolder(start, path) && isFolder(current, path)),
     );
     const lacking = differingPaths(start, current).filter((path) => start.get(path)?.kind !== 'other');
-    if (surplus.length + lacking.length === 0) return;
+    const touched = new Set([...touchedFolders(start, current), ...lacking.map((path) => posix.dirname(path))]);
+    if (surplus.length + lacking.length + touched.size === 0) return;
     const gone = lacking.find((path) => isOpaque(path, start) && !isFolder(current, path));
     if (gone !== undefined) throw new WorkerLost(`a test has removed ${gone} from its copy of the project`);
     const folders = lacking.filter((path) => isFolder(start, path));
@@ -276,6 +279,8 @@ export class CopyWorkspace implements Workspace {
             correctionScript(this.#copy.files),
           ]
         : []),
+      // Make would take a folder with a new time for a target that is up to date.
+      ...[...start].flatMap(([path, entry]) => (touched.has(path) ? datingCommand(`${PROJECT}/${path}`, entry) : [])),
     ];
     const after = await this.#change('restoring the project', commands, signal);
     // A branch does not verify the result, because a server that the waiting step has started may go on writing.

@@ -14,6 +14,8 @@ const UNLISTED_NAMES = ['__pycache__', '.gradle'];
 /** The end of a record, and of the whole listing. No path contains it. */
 const END = '//\n';
 const RECORD = /^([\da-f]+) (\d+) ([^/]*)\/\.(?:\/(.+))?$/s;
+/** Matches the time after the inode in a version: a date of GNU's or BusyBox's `stat`, or the seconds of BSD's. */
+const LISTED_TIME = /^\d+ ([\d :-]+)\.(\d+) ?([+-]\d{4})?$/;
 const KINDS: Readonly<Record<number, ListedEntry['kind']>> = { 0o04: 'directory', 0o10: 'file', 0o12: 'symlink' };
 
 export interface ListedEntry {
@@ -67,6 +69,24 @@ export function differingPaths(listing: ProjectListing, other: ProjectListing): 
     return kind !== 'directory' && (found.size !== size || found.version !== version);
   };
   return [...listing].filter(differs).map(([path]) => path);
+}
+
+/** Returns the folders of `listing` that `other` lacks or has with another time, except those without listed contents. */
+export function touchedFolders(listing: ProjectListing, other: ProjectListing): readonly string[] {
+  const isTouched = ([path, { kind, version }]: readonly [string, ListedEntry]): boolean =>
+    kind === 'directory' && other.get(path)?.version !== version && !isOpaque(path, listing);
+  return Array.from(listing.entries().filter(isTouched), ([path]) => path);
+}
+
+/** Returns a command that gives a path the time of a listed entry, or its whole second if `touch` can do no better. */
+export function datingCommand(path: string, { version }: ListedEntry): string {
+  const [, whole = '', fraction = '0', zone = ''] = LISTED_TIME.exec(version) ?? [];
+  const time = new Date(/^\d+$/.test(whole) ? Number(whole) * 1000 : `${whole} ${zone || 'Z'}`);
+  if (Number.isNaN(time.getTime())) return ':';
+  const second = time.toISOString().slice(0, 19);
+  const digits = second.replaceAll(/\D/g, '');
+  const precisely = `touch -c -d ${second}.${fraction}Z ${quote(path)} 2>/dev/null`;
+  return `${precisely} || TZ=UTC0 touch -c -t ${digits.slice(0, 12)}.${digits.slice(12)} ${quote(path)}`;
 }
 
 /** Returns a path at which the listings differ in more than the versions of files, if there is one. */

@@ -1,10 +1,11 @@
-import { linkSync, lstatSync, mkdirSync, type Stats, symlinkSync } from 'node:fs';
+import { linkSync, lstatSync, mkdirSync, type Stats, symlinkSync, utimesSync } from 'node:fs';
 import { symlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Semaphore } from '../../../../src/async/semaphore.ts';
 import { errorCode } from '../../../../src/base/errors.ts';
 import { foldersFrom } from '../project/copied-folders.ts';
+import { readFolderTimes } from '../project/folder-times.ts';
 import { copyWithTime, DependencyStore } from '../project/project-cache.ts';
 import { PROJECT } from '../project/project-files.ts';
 import { listWorkFolder } from '../project/work-folder.ts';
@@ -32,6 +33,7 @@ export async function snapshotProject(request: SiteRequest, temporary: string): 
   const { files, workers, env, cleanup, signal, onEvent } = request;
   const snapshot = join(temporary, 'snapshot');
   const listed = await listWorkFolder(request, temporary);
+  const folderTimes = readFolderTimes(files);
   const folders = new Set(listed.map(({ kind, path }) => (kind === 'directory' ? path : dirname(path))));
   // `--setup` may install packages, which writes into their files, so with it workers share no files.
   const shared = new Set(workers.setup === undefined ? folders.values().filter(isShared) : []);
@@ -65,7 +67,10 @@ export async function snapshotProject(request: SiteRequest, temporary: string): 
   if (leftOut.length > 0) onEvent({ kind: 'notice', text: `workers do not get ${nameSome(leftOut)} (not readable)` });
   // The folders are filled one after another, so that the first worker can start early.
   const filling = new Semaphore(1);
-  return (work, stop) => filling.run(() => fill(work, snapshot, entries, stop));
+  return async (work, stop) => {
+    await filling.run(() => fill(work, snapshot, entries, stop));
+    for (const { path, mtimeMs } of folderTimes) utimesSync(join(work, PROJECT, path), mtimeMs / 1000, mtimeMs / 1000);
+  };
 }
 
 /** Creates the entries in a work folder. Their sources are in the snapshot or in the store of dependencies. */
