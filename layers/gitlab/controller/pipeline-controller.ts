@@ -134,7 +134,9 @@ export class PipelineController {
       } catch (error) {
         if (signal.aborted || this.#hasLostOwner()) continue;
         const { message } = error as Error;
-        this.#reportProblem(error instanceof Rejection && error.code === 'gone' ? message : this.#withResume(message));
+        const isGone = error instanceof Rejection && error.code === 'gone';
+        this.#reportProblem(isGone ? message : this.#withResume(message));
+        if (isGone && this.pipeline.status !== 'running') await this.#confirmEstimate();
         if (error instanceof Unevaluable || (error instanceof Rejection && this.pipeline.status !== 'running')) return;
         await sleepOrAbort(backoffMs(failures, RETRY), { signal });
         failures += 1;
@@ -154,6 +156,11 @@ export class PipelineController {
     const status = this.pipeline.status === 'running' ? last.status : this.pipeline.status;
     if (this.#changedAt <= last.asOf)
       await this.#write(this.#noteOf({ ...last, status, asOf: replica.applier.applied }));
+  }
+
+  /** Makes the estimated counts of an ended pipeline final, because they can no longer be computed. */
+  async #confirmEstimate(): Promise<void> {
+    await this.#write(this.#noteOf({ ...this.#stored(), asOf: this.#dependencies.replica.applier.applied }));
   }
 
   async #runIn(calls: ThreadCalls, signal: AbortSignal): Promise<DriveProgress> {

@@ -77,7 +77,9 @@ export function refuseDeletion(state: ClusterState, { group }: JobPlan): Refusal
   const event = pipeline?.event === undefined ? undefined : repositoryEvents.get(pipeline.event);
   if (pipeline === undefined || event === undefined) return null;
   if (isFinished(pipeline) && !pipeline.isEstimate && event.isReported) return null;
-  const remedy = isFinished(pipeline) ? 'try again later' : `wait, or run: quorate pipeline cancel ${pipeline.id}`;
+  const remedy = isFinished(pipeline)
+    ? 'try again later, and if quorate repo list shows a problem, connect or disconnect the repository'
+    : `wait, or run: quorate pipeline cancel ${pipeline.id}`;
   return refuse('wrongState', `the forge lacks the last statuses of the job's pipeline, which need the job; ${remedy}`);
 }
 

@@ -440,6 +440,22 @@ describe(
       expect((await repo.quorate(['job', 'delete', id])).stderr).toContain('which need the job');
     });
 
+    // A new leader takes five minutes to regard the statuses as final.
+    it('lets its jobs be deleted if it is cancelled after a first deletion', { timeout: 600_000 }, async () => {
+      const jobs = { check: CHECK, other: CHECK, optional: { script: 'true', when: 'manual' } };
+      const repo = await connectNew(cluster(), gitea, 'deleted', jobs);
+      const commit = repo.push('change', { other: '' });
+      const first = await repo.submittedJob(commit, 'check');
+      const second = await repo.submittedJob(commit, 'other');
+      const untilDeleted = (id: string) => {
+        const isDeleted = async () => (await repo.quorate(['job', 'delete', id])).code === 0 || null;
+        return waitUntil('the deletion of a job', isDeleted, { timeoutMs: 420_000, everyMs: 5000 });
+      };
+      await untilDeleted(first.id);
+      await repo.client.pipelines.cancel(first.spec.group!);
+      await untilDeleted(second.id);
+    });
+
     it('is not played or retried after a new connection, which could not change its status', async () => {
       const jobs = { check: CHECK, flaky: { script: 'false' }, optional: { script: 'true', when: 'manual' } };
       const repo = await connectNew(cluster(), gitea, 'reconnected', jobs);

@@ -400,7 +400,7 @@ function reasonOf(error: unknown, { secrets, event }: RunRecord): string {
   if (forbids(error, 'secrets')) return error.message;
   // The ref of the pipeline has lost its protection.
   if (forbids(error, 'labels')) return error.message;
-  // The pipeline of a connected repository has the same limits whoever resumes it.
+  // Resuming cannot lift the limits of a repository's connection, so the job fails and can be retried.
   if (event !== undefined && (forbids(error, 'image') || forbidsSecret(error))) return error.message;
   if (error instanceof ApiError && [400, 404, 410, 413, 422].includes(error.status)) return error.message;
   throw error;
