@@ -54,6 +54,7 @@ import {
 } from '../rules/forges/repository.ts';
 import {
   baseOfPush,
+  isUntested,
   EVENT_ENDS,
   type EventWithRef,
   hasStatus,
@@ -329,7 +330,10 @@ function acceptEvent(
     if (full !== null) return failEvent(changes, repository, event, full);
     const isDoubted = step.kind === 'awaitApproval' && step.isDoubted;
     const doubt = isDoubted && { isDoubted, ...(earlier && { movedFrom: earlier.commit }) };
-    changes.put(repositoryHeads, headKey(head), { ...head, ...doubt });
+    // An event that starts no job, as with `[skip ci]`, must pass on the changes that it has taken over.
+    const hasTakenOver = isUntested(waiting) || earlier?.untestedSince !== undefined;
+    const untested = hasTakenOver && { untestedSince: before ?? null };
+    changes.put(repositoryHeads, headKey(head), { ...head, ...doubt, ...untested });
     abandonEvent(changes, waiting, `the ${describeRef(event.ref)} has moved on to ${event.commit.slice(0, 8)}`);
   }
   if (step.kind === 'awaitApproval') {

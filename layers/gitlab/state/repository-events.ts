@@ -20,10 +20,9 @@ import { GitlabTables } from './tables.ts';
 export function putEvent(changes: ChangeSet, event: Omit<RepositoryEvent, 'index' | 'isReported'>): void {
   const { repositoryEvents, repositoryHeads } = changes.state.of(GitlabTables);
   changes.put(repositoryEvents, event.id, { ...event, isReported: !hasStatus(event), index: changes.now.index });
-  if (!isPast(event)) return;
   const head = repositoryHeads.get(headKey({ ...event, ref: event.ref ?? '' }));
-  if (head?.event === event.id && (event.stage.kind === 'failed' || event.stage.kind === 'superseded'))
-    changes.put(repositoryHeads, headKey(head), { ...head, untestedSince: event.before ?? null });
+  if (head?.event === event.id) noteUntestedChanges(changes, head, event);
+  if (!isPast(event)) return;
   const past = repositoryEvents.by.past.of(event.repository);
   if (past.size <= LIMITS.repositoryEvents) return;
   // The oldest event without a pipeline gives way. One whose status is not yet posted does so only as a last resort, and
@@ -37,6 +36,18 @@ export function putEvent(changes: ChangeSet, event: Omit<RepositoryEvent, 'index
     .from()
     .find((one) => one.id !== event.id && (isOverfull || (one.isReported && !isStillNeeded(one))));
   if (oldest !== undefined) removeEvent(changes, oldest);
+}
+
+/** Keeps `untestedSince` of a head up to date with its event. */
+function noteUntestedChanges(
+  changes: ChangeSet,
+  { untestedSince, ...head }: RepositoryHead,
+  { stage, before }: Pick<RepositoryEvent, 'stage' | 'before'>,
+): void {
+  const { repositoryHeads } = changes.state.of(GitlabTables);
+  if (stage.kind === 'failed' || stage.kind === 'superseded')
+    changes.put(repositoryHeads, headKey(head), { ...head, untestedSince: before ?? null });
+  else if (stage.kind === 'started' && untestedSince !== undefined) changes.put(repositoryHeads, headKey(head), head);
 }
 
 /** The ref's head forgets the event too. Otherwise, a pull request would take its branch for tested. */

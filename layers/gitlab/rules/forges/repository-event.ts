@@ -111,9 +111,14 @@ export function isPast({ stage }: Pick<RepositoryEvent, 'stage'>): boolean {
   return 'reason' in stage;
 }
 
+/** Returns whether there is an event, and its pipeline has not started yet or could not be started. */
+export function isUntested(event: Pick<RepositoryEvent, 'stage'> | undefined): boolean {
+  return event !== undefined && UNTESTED.includes(event.stage.kind);
+}
+
 /**
  * Returns the commit from which a push counts as having moved its ref, if one is known. A push includes the changes of
- * an earlier one whose pipeline has not started yet, or could not be started.
+ * an earlier one whose pipeline has not started yet, or could not be started, also across a push that starts no job.
  * @param previous the event of the ref's head
  */
 export function baseOfPush(
@@ -122,10 +127,8 @@ export function baseOfPush(
   previous: RepositoryEvent | undefined,
   { commit }: RefPosition,
 ): string | undefined {
-  const isUntested = previous !== undefined && UNTESTED.includes(previous.stage.kind);
-  const isRemoved = previous === undefined && head?.untestedSince !== undefined;
-  const tested = isRemoved ? (head.untestedSince ?? undefined) : head?.commit;
-  const base = event.before ?? (isUntested ? previous.before : tested);
+  const tested = head?.untestedSince === undefined ? head?.commit : (head.untestedSince ?? undefined);
+  const base = event.before ?? (isUntested(previous) ? previous?.before : tested);
   return base === commit ? undefined : base;
 }
 

@@ -81,8 +81,8 @@ export interface RepositoryHead extends RefPosition {
   /** Where a doubted ref was before, unless it has appeared. */
   readonly movedFrom?: string;
   /**
-   * The commit since which the ref's changes are untested, or null if all are. It is set when the head's event ends
-   * without a result, and stays after that event is removed.
+   * The commit since which the ref's changes are untested, or null if all are. It is set when the head's event
+   * takes over the changes of an earlier push or ends without a result, and stays until a pipeline starts.
    */
   readonly untestedSince?: string | null;
 }
