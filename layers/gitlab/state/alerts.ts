@@ -43,7 +43,8 @@ export function notePipelineResult(changes: ChangeSet, pipeline: Pipeline): void
   if (changes.state.groups.get(id)?.trust === 'fork') return;
   const { repositoryEvents, alerts } = changes.state.of(GitlabTables);
   const event = repositoryEvents.get(pipeline.event ?? '');
-  if (hasFailed && event !== undefined && hasPassedSince(changes.state, event)) return;
+  const wasPlayed = pipeline.epoch > 0;
+  if (hasFailed && !wasPlayed && event !== undefined && hasPassedSince(changes.state, event)) return;
   // A run from a working copy may have only some of the jobs, so it says nothing about those of the forge's pushes.
   // Those have the full name of their ref, because a branch and a tag can have the same short one.
   const subject =
@@ -51,11 +52,14 @@ export function notePipelineResult(changes: ChangeSet, pipeline: Pipeline): void
   // A pipeline that waits for a manual job is summarized again whenever a user acts on it.
   const known = alerts.get(alertKey({ project, subject }));
   if (hasFailed && status === 'manual' && known?.hasFailed === true && known.createdAt === createdAt) return;
+  // A pipeline that has not run its deployment cannot make up for one that has failed.
+  if (!hasFailed && status === 'manual' && known?.wasPlayed && known.createdAt !== createdAt) return;
   const words = ['pipeline', `${project}#${number ?? id}`, repository, ref, commit?.slice(0, 8)];
   noteResult(changes, {
     project,
     subject,
     hasFailed,
+    ...(wasPlayed && { wasPlayed }),
     createdAt,
     name: words.filter(Boolean).join(' '),
     page: `pipelines/${id}`,

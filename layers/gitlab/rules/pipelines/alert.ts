@@ -26,6 +26,8 @@ export interface RunResult {
   /** A text that is equal for the runs of which one can make up for another, such as those of a branch. */
   readonly subject: string;
   readonly hasFailed: boolean;
+  /** Set if a user has played or retried a job of the pipeline, so that its failure may be that of a manual job. */
+  readonly wasPlayed?: true;
   /** When the run was created. */
   readonly createdAt: Timestamp;
   /** What a message calls the run. */
@@ -41,7 +43,7 @@ export interface Notification extends Pick<RunResult, 'name' | 'page'> {
 }
 
 /** The record of a subject that has failed. It is removed once its recovery has been reported. */
-export interface Alert extends Pick<RunResult, 'project' | 'subject' | 'hasFailed' | 'createdAt'> {
+export interface Alert extends Pick<RunResult, 'project' | 'subject' | 'hasFailed' | 'wasPlayed' | 'createdAt'> {
   readonly unsent: readonly Notification[];
   readonly changedAt: Timestamp;
 }

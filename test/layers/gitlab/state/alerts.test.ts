@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { GitlabTables } from '../../../../layers/gitlab/state/tables.ts';
 import { bearer, createSchedule, createToken, fireSchedule, planSchedule, TestReplica } from '../../../src/builders.ts';
+import { createPipeline, notePipeline, pipelineOf } from '../../../src/pipeline-builders.ts';
 
 it('a schedule whose token has expired is reported as failed', () => {
   const replica = TestReplica.founded();
@@ -15,4 +16,21 @@ it('a schedule whose token has expired is reported as failed', () => {
   expect([...replica.state.of(GitlabTables).alerts.values()]).toMatchObject([
     { subject: 'nightly', unsent: [{ kind: 'failed', name: 'the start of schedule nightly of default' }] },
   ]);
+});
+
+it.each([
+  ['a test', 0, ['failed', 'recovered']],
+  ['a job that was played', 1, ['failed']],
+])('a pipeline that waits for its deployment follows the failure of %s', (_, epoch, expected) => {
+  const replica = TestReplica.founded();
+  replica.system({ kind: 'raiseLevel', level: 6 });
+  const notify = { sealed: 'x', host: 'chat.example', clusterUrl: 'https://ci.example' };
+  replica.local({ kind: 'setPipelineSettings', project: 'default', set: [], remove: [], notify }, createPipeline(1));
+  const { pipelines, alerts } = replica.state.of(GitlabTables);
+  pipelines.set(pipelineOf(replica, 1).id, { ...pipelineOf(replica, 1), epoch });
+  replica.system(notePipeline(replica, 1, { status: 'failed', counts: { failed: 1 } }));
+  replica.at += 1000;
+  replica.local(createPipeline(2));
+  replica.system(notePipeline(replica, 2, { status: 'manual', counts: { success: 1, manual: 1 } }));
+  expect([...alerts.values()].flatMap(({ unsent }) => unsent.map(({ kind }) => kind))).toEqual(expected);
 });
