@@ -128,6 +128,14 @@ describe(
       expect(await repo.verdictOf(commit)).toBe('failure');
     });
 
+    it('includes a connected repository whose path has another case', async () => {
+      const repo = await connectNew(cluster(), gitea, 'Mixed-Case', { check: CHECK });
+      const include = { project: repo.name.toUpperCase(), ref: 'templates', file: 'jobs.yml' };
+      repo.push('templates', { 'jobs.yml': JSON.stringify({ check: CHECK }) });
+      const commit = repo.push('work', { '.gitlab-ci.yml': JSON.stringify({ include }) });
+      expect(await repo.verdictOf(commit)).toBe('success');
+    });
+
     it('is an error if a tag has the name of the branch that it includes', async () => {
       const repo = await connectNew(cluster(), gitea, 'shadowed', { check: CHECK });
       const include = { project: repo.name, ref: 'templates', file: 'jobs.yml' };

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { git, parseRemote } from '../../../../node/client/git.ts';
 import { errorMessage, Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
-import { nameOfRepository } from '../../rules/forges/repository.ts';
+import { nameOfRepository, serverOfRepository } from '../../rules/forges/repository.ts';
 import type { Preparation } from '../../rules/forges/preparation.ts';
 import { commitOf } from './checkout.ts';
 import { GitSnapshot } from './snapshot.ts';
@@ -51,7 +51,12 @@ export function gitVariablesFor(
   const settings = [
     [`http.${proxy}.extraHeader`, `Authorization: Bearer ${node.token}`],
     [`http.${proxy}.proxy`, ''],
-    ...readable.map((url) => [`url.${proxy}${nameOfRepository({ url })}.insteadOf`, `${url}.git`]),
+    ...readable.flatMap((url) => {
+      const name = nameOfRepository({ url });
+      // Included projects are fetched by their paths in lower case.
+      const spellings = new Set([url, `${serverOfRepository({ url })}/${name.toLowerCase()}`]);
+      return Array.from(spellings, (spelling) => [`url.${proxy}${name}.insteadOf`, `${spelling}.git`]);
+    }),
   ];
   const variables = settings.flatMap(([key = '', value = ''], at) => [
     [`GIT_CONFIG_KEY_${at}`, key] as const,

@@ -149,7 +149,10 @@ export function otherSourcesOf(
   env: NodeJS.ProcessEnv,
 ): OtherSources & AsyncDisposable {
   const ambiguousRefs = isPushed ? 'refuse' : 'takeTag';
-  return openOtherSources({ allowed, server: remote?.server ?? null, folders, ambiguousRefs }, env);
+  return openOtherSources(
+    { allowed, server: remote?.server ?? null, folders, ambiguousRefs, ignoresCase: isPushed === true },
+    env,
+  );
 }
 
 interface ProtectionFacts {

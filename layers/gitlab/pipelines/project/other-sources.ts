@@ -17,6 +17,8 @@ export interface OtherSourcesOptions {
   readonly folders: Readonly<Record<string, string>>;
   /** Default: `takeTag`. */
   readonly ambiguousRefs?: AmbiguousRefs;
+  /** Whether `server` ignores the case of paths, as the forges of connected repositories do. */
+  readonly ignoresCase?: boolean;
 }
 
 const TEMPLATES = { project: 'gitlab-org/gitlab', folder: 'lib/gitlab/ci/templates' };
@@ -103,7 +105,8 @@ class Sources implements OtherSources, AsyncDisposable {
     const folder = await mkdtemp(join(this.#env['TMPDIR'] || tmpdir(), 'quorate-include-'));
     this.#temporary.push(folder);
     // Git gets the address that was checked, because it parses odd ones differently.
-    const url = `${server.includes('://') ? address.href : server}${path}.git`;
+    const spelling = this.#options.ignoresCase && server === this.#options.server ? path.toLowerCase() : path;
+    const url = `${server.includes('://') ? address.href : server}${spelling}.git`;
     const { ambiguousRefs = 'takeTag' } = this.#options;
     return fetchProject({ url, path, folder, signal: this.#closing.signal, ambiguousRefs }, revision);
   }
