@@ -72,7 +72,8 @@ def shared():
       'test_b.py': 'def test_b(): pass',
       'test_c.py': FILES['t/test_absent.py'],
     };
-    const suite = await suiteOf(files, PYTEST);
+    // A single worker would claim all units before its first test.
+    const suite = await suiteOf(files, ['env', 'QUORATE_TEST_WORKERS=2', ...PYTEST]);
     const ran = await suite.run((await suite.list()).toSorted((a, b) => a.id.localeCompare(b.id)));
     expect(ran).toMatchObject({ summary: ['passed test_a#test_a'], error: expect.stringContaining('rows are left') });
     expect(ran.problem).toBeUndefined();
