@@ -249,6 +249,31 @@ describe('reuse', needs('sandboxes'), () => {
     expect((await pipeline(path)).ran).toEqual(['all', 'kept', 'hooked']);
   });
 
+  it('gives `.git` to a job that asks git for changes, unless its list excludes that', async () => {
+    const { pipeline } = await team();
+    const config = JSON.stringify({
+      generated: { variables: { QUORATE_INPUTS: 'a' }, script: 'test -n "$(git --no-pager -c a.b=c ls-files)"' },
+      elsewhere: { variables: { QUORATE_INPUTS: 'a !.git' }, script: 'test ! -e .git || git status' },
+      installs: { variables: { QUORATE_INPUTS: 'a' }, script: 'git --version && test ! -e .git' },
+    });
+    const { path, commit } = await projectFolder({ '.gitlab-ci.yml': config, a: '1' });
+    commit();
+    await pipeline(path);
+    expect((await pipeline(path)).ran).toEqual(['generated']);
+  });
+
+  it('runs the jobs of a child whenever its trigger job is played', async () => {
+    const { pipeline } = await team();
+    const { path } = await projectFolder({
+      '.gitlab-ci.yml': JSON.stringify({ release: { trigger: { include: 'child.yml' }, when: 'manual' } }),
+      'child.yml': JSON.stringify({ publish: { variables: { QUORATE_INPUTS: 'a' }, script: 'cat a' } }),
+      a: '1',
+    });
+    const first = await pipeline(path, '--play', 'release');
+    expect(first.ran).toContainEqual(expect.stringContaining('publish'));
+    expect((await pipeline(path, '--play', 'release')).ran).toEqual(first.ran);
+  });
+
   it('gives all files to a job with a mistyped pattern, and says so', async () => {
     const { pipeline, quorate } = await team();
     const config = JSON.stringify({ job: { variables: { QUORATE_INPUTS: 'src tsets' }, script: 'test -e tests/a' } });

@@ -57,7 +57,7 @@ export function variablesOfChild({ job, path, given, dotenv }: Trigger): GivenVa
     copies.set(key, { ...variable, key });
     return key;
   };
-  const pipeline = withReuseSettings(forwarded, own).flatMap((variable) => forward(variable, own, keyInChild));
+  const pipeline = withReuseSettings(forwarded, own, job).flatMap((variable) => forward(variable, own, keyInChild));
   return { predefined, project: given.project, pipeline: [...pipeline, ...copies.values()] };
 }
 

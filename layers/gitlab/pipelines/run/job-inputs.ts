@@ -9,7 +9,7 @@ import { expandBraces } from '../../../../src/jobs/path-pattern.ts';
 import type { Cache, CiJob } from '../../rules/job/ci-job.ts';
 import { secretLocationOf } from '../../rules/job/stored-values.ts';
 import { type CiVariable, type GivenVariables, Variables } from '../../rules/job/variables.ts';
-import type { ScriptJob } from '../plan/plan.ts';
+import type { ScriptJob, TriggerJob } from '../plan/plan.ts';
 import { keyOfOriginal } from '../variables/private-variables.ts';
 
 // A job that lists its inputs in `QUORATE_INPUTS` asks for reuse. It gets only the listed files, and no variable that
@@ -32,6 +32,9 @@ const SETTINGS: ReadonlySet<string> = new Set([INPUTS, SYSTEM, PARENT_SYSTEM, ..
 /** Matches the predefined variables that describe the commit, the pipeline or the user who started it. */
 const OF_EVENT =
   /^(?:CI_(?:COMMIT_|MERGE_REQUEST_|PIPELINE_|UPSTREAM_|OPEN_MERGE_REQUESTS$|JOB_(?:ID|URL)$)|GITLAB_USER_)/;
+/** Matches the commands of git that read the repository of the current folder. */
+const READS_REPOSITORY =
+  /(?<![\w.-])git\s+(?:-\S+\s+(?:[^-\s]\S*\s+)?)*?(?:status|diff[\w-]*|ls-files|ls-tree|grep|log|show|describe|rev-(?:parse|list)|tag|branch)(?![\w-])/;
 const NOT_FRESH = /^(?:false|0|)$/i;
 /** Matches the key of a cache that is named after its job. */
 const OF_JOB = /(?<!\$)\$\{?CI_JOB_NAME(?:_SLUG)?\b/;
@@ -91,7 +94,11 @@ export function declaredInputsOf(
   const read = (name: string): string => variables.expand(`$${name}`).trim();
   const entries = read(INPUTS).match(/\S+/g);
   if (entries === null) return null;
-  const why = refusal?.replace('inputs.only: ', '') ?? whyMustRun(due, variables) ?? findEmptyExclusion(variables);
+  const why =
+    refusal?.replace('inputs.only: ', '') ??
+    whyMustRun(due, variables) ??
+    findEmptyExclusion(variables) ??
+    findUseOfGit(job, entries);
   if (why !== null) return { kind: 'ignored', warning: `the job ignores ${INPUTS}, because ${why}` };
   // A log masks only the secrets that its job has, and an earlier job may have passed on the value of one.
   const isGiven = (variable: CiVariable): boolean =>
@@ -137,6 +144,13 @@ function whyMustRun({ job, artifactsFrom, producers, environmentAbove }: DueJob,
   return null;
 }
 
+/** Without `.git`, a check such as `test -z "$(git status --porcelain)"` passes, because git fails and prints nothing. */
+function findUseOfGit({ script }: ScriptJob, entries: readonly string[]): string | null {
+  if (!READS_REPOSITORY.test(script.join('\n'))) return null;
+  if (entries.some((entry) => namesGitFolder(entry.replace(/^!/, '')))) return null;
+  return 'its script calls git, which needs .git; if that works in another repository, add !.git to the list';
+}
+
 function markedAsEmpty(key: string): CiVariable {
   return { key, value: `${EMPTY_MARK}${key}` };
 }
@@ -175,13 +189,18 @@ function mayPassFiles({ key, fallbackKeys, policy }: Cache, variables: Variables
 /**
  * Returns the variables that a child pipeline gets, given those that GitLab would forward. The parent's list of inputs
  * would replace those of the child's jobs, and so would a laxer setting. A request for newer results applies to all jobs.
+ * A manual trigger job counts as such a request, because a user plays it for the sake of its effects.
  */
-export function withReuseSettings(forwarded: readonly CiVariable[], parent: Variables): readonly CiVariable[] {
+export function withReuseSettings(
+  forwarded: readonly CiVariable[],
+  parent: Variables,
+  { when }: Pick<TriggerJob, 'when'>,
+): readonly CiVariable[] {
   const others = forwarded.filter(({ key }) => !SETTINGS.has(key));
   const system = systemsIn(parent);
   const maxAge = maxAgeIn(parent);
   // An invalid value is passed on too, so that the child's jobs report it.
-  const fresh = parent.expand(`$${FRESH}`).trim();
+  const fresh = when === 'manual' ? 'true' : parent.expand(`$${FRESH}`).trim();
   return [
     ...others,
     ...(NOT_FRESH.test(fresh) ? [] : [{ key: FRESH, value: fresh }]),
@@ -212,8 +231,11 @@ function maxAgeIn(variables: Variables): string | undefined {
 /** Returns the patterns for the files of the project. `.git` differs in every pipeline, so it has to be named. */
 function patternsOf(written: readonly string[]): readonly string[] {
   const patterns = written.map((pattern) => pattern.replace(/^(!?)\/+/, '$1./'));
-  const alternatives = patterns.flatMap((pattern) => expandBraces(pattern) ?? pattern);
-  return alternatives.some((pattern) => namesOfPath(pattern)[0] === '.git') ? patterns : [...patterns, '!.git'];
+  return patterns.some(namesGitFolder) ? patterns : [...patterns, '!.git'];
+}
+
+function namesGitFolder(pattern: string): boolean {
+  return (expandBraces(pattern) ?? [pattern]).some((alternative) => namesOfPath(alternative)[0] === '.git');
 }
 
 function parseFresh(value: string): boolean {
