@@ -61,7 +61,7 @@ export async function compareRefs(
   const moved = [...current].filter(([ref, at]) => (hasRoom || known.has(ref)) && hasMoved(known.get(ref), at));
   const untested = findUntestedRefs(context.replica.state, id).map(({ ref }) => ref);
   const changed = new Set([
-    ...moved.map(([ref]) => ref),
+    ...inOrderOfRelease(moved.map(([ref]) => ref)),
     ...known.keys().filter((ref) => !current.has(ref)),
     ...untested,
   ]);
@@ -69,6 +69,14 @@ export async function compareRefs(
   for (const event of repositoryEvents.by.received.of(id).from()) if (isOfForge(event)) changed.delete(event.ref ?? '');
   const events = [...changed].slice(0, EVENTS_AT_ONCE).map((ref) => ({ ...POLLED, id, event: newId(), ref }));
   if (events.length > 0) await propose(context, events);
+}
+
+/** Puts the tags last, in the order of their versions, so that the newest one deploys last after an outage. */
+export function inOrderOfRelease(refs: readonly string[]): readonly string[] {
+  const isTag = (ref: string): boolean => parseRef(ref).kind === 'tag';
+  // A comma sorts between a hyphen and a dot, which puts `v1-rc` before `v1`, and `v1.1` after it.
+  const tags = refs.filter(isTag).toSorted((a, b) => `${a},`.localeCompare(`${b},`, 'en', { numeric: true }));
+  return [...refs.filter((ref) => !isTag(ref)), ...tags];
 }
 
 /**

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { compareRefs, withPullRequests } from '../../../../layers/gitlab/forges/compare-refs.ts';
+import { compareRefs, withPullRequests, inOrderOfRelease } from '../../../../layers/gitlab/forges/compare-refs.ts';
 import { detach } from '../../../../layers/gitlab/state/restore.ts';
 import { GitlabTables } from '../../../../layers/gitlab/state/tables.ts';
 import type { Command } from '../../../../src/state/proposal.ts';
@@ -51,4 +51,11 @@ it('records no green pull request after an interrupted connection', async () => 
   const refs = new Map([1, 2].map((number) => [`refs/pull/${number}/head`, { commit: commitId(number), branches }]));
   await compareRefs(context as never, repositories.get('app')!, refs, signal);
   expect([...repositoryHeads.keys()]).toEqual(['app refs/pull/2/head']);
+});
+
+it('starts the tags that it finds in the order of their versions', () => {
+  const expected = ['heads/z', 'tags/v1.9.0', 'tags/v1.10', 'tags/v1.10.1-rc.2', 'tags/v1.10.1'].map(
+    (ref) => `refs/${ref}`,
+  );
+  expect(inOrderOfRelease(expected.toReversed())).toEqual(expected);
 });
