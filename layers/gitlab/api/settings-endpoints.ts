@@ -175,7 +175,7 @@ export const deletePipelineSettings = endpoint({
   project: 'each',
   summary: 'Delete the pipeline settings of a project; jobs that need a private variable and have not started fail',
   query: z.strictObject({ project }),
-  responses: { 204: { description: 'The project has no settings.' } },
+  responses: { 204: { description: 'The project has no settings besides `allowHosts` and `protectedBy`.' } },
   command: ({ query }) => ({ kind: 'deletePipelineSettings', project: query.project }),
 });
 

@@ -154,7 +154,7 @@ The pipeline of a connected repository gets your token only if it is stuck.`,
         '--notify': 'report failures and recoveries to a URL, which is read from standard input',
         '--unset-notify': { help: 'no longer report them', conflicts: ['notify'] },
         '--clear': {
-          help: 'remove all settings',
+          help: 'remove all settings except --allow-host and --protected-by',
           conflicts: ['variable', 'variablesFile', 'unsetVariable', 'allowInclude', 'unsetInclude', 'defaultImage'],
         },
       },

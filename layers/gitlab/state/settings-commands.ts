@@ -192,7 +192,10 @@ function refuseGrowth(
   );
 }
 
-/** Deletes the pipeline settings of a project, with the secrets of its private variables. */
+/**
+ * Deletes the pipeline settings of a project, with the secrets of its private variables. What its connected repositories
+ * rely on stays, because programs that replace all settings do not know it.
+ */
 export const deletePipelineSettings = defineLogCommand({
   kind: 'deletePipelineSettings',
   fields: { project: isKeyPart },
@@ -212,7 +215,9 @@ export const deletePipelineSettings = defineLogCommand({
     const settings = pipelineSettings.get(project);
     if (settings === undefined) return DONE;
     for (const name of secretsOfSettings(settings)) changes.put(secrets, secretKey({ project, name }), null);
-    changes.put(pipelineSettings, project, null);
+    const { allowHosts = [], protectedBy } = settings;
+    const kept = { ...settings, variables: [], allowIncludes: [], defaultImage: null, changedAt: changes.now.at };
+    changes.put(pipelineSettings, project, allowHosts.length > 0 || protectedBy !== undefined ? kept : null);
     removeNotifyTarget(changes, project);
     return DONE;
   },

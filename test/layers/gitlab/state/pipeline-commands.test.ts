@@ -442,6 +442,16 @@ describe('the settings of a project', () => {
     expect(replica.state.secrets.size).toBe(0);
   });
 
+  it('keep the protection by the forge and its host when all others are deleted', () => {
+    const replica = cluster();
+    replica.system({ kind: 'raiseLevel', level: 6 });
+    change(replica, { set: [hidden('A')], allowHosts: ['git.example'], protectedBy: 'forge' }, ADMIN);
+    replica.propose(BOB, [{ kind: 'deletePipelineSettings', project: 'a' }]);
+    const kept = replica.state.of(GitlabTables).pipelineSettings.get('a');
+    expect(kept).toMatchObject({ variables: [], allowHosts: ['git.example'], protectedBy: 'forge' });
+    expect(replica.state.secrets.size).toBe(0);
+  });
+
   it('are changed by its maintainers, and only an administrator adds a host', () => {
     const replica = cluster();
     for (const by of [ANN, OTHER]) expect(change(replica, { set: [plain] }, by)).toEqual(refused('forbidden'));
