@@ -38,7 +38,8 @@ export function subjectOfPipeline(pipeline: Pick<Pipeline, 'repository' | 'ref' 
 /** Notes the end of a pipeline, unless it has run a user's unpushed work or the code of a fork. */
 export function notePipelineResult(changes: ChangeSet, pipeline: Pipeline): void {
   const { id, project, status, localChanges, createdAt, number, repository, ref, commit } = pipeline;
-  const hasFailed = status === 'failed' || (status === 'manual' && hasFailedJob(pipeline));
+  // The status hides a failure before a gate, before a cancellation, and in a child that no trigger job waits for.
+  const hasFailed = status === 'failed' || (status !== 'running' && hasFailedJob(pipeline));
   if ((!hasFailed && !hasPassed(pipeline)) || localChanges) return;
   if (changes.state.groups.get(id)?.trust === 'fork') return;
   const { repositoryEvents, alerts } = changes.state.of(GitlabTables);
@@ -49,9 +50,9 @@ export function notePipelineResult(changes: ChangeSet, pipeline: Pipeline): void
   // Those have the full name of their ref, because a branch and a tag can have the same short one.
   const subject =
     event === undefined ? `${subjectOfPipeline(pipeline)} local` : subjectOfPipeline({ ...pipeline, ref: event.ref });
-  // A pipeline that waits for a manual job is summarized again whenever a user acts on it.
+  // A pipeline whose status hides its failure is summarized again whenever a user acts on it.
   const known = alerts.get(alertKey({ project, subject }));
-  if (hasFailed && status === 'manual' && known?.hasFailed === true && known.createdAt === createdAt) return;
+  if (hasFailed && status !== 'failed' && known?.hasFailed === true && known.createdAt === createdAt) return;
   // A pipeline that has not run its deployment cannot make up for one that has failed.
   if (!hasFailed && status === 'manual' && known?.wasPlayed && known.createdAt !== createdAt) return;
   const words = ['pipeline', `${project}#${number ?? id}`, repository, ref, commit?.slice(0, 8)];
@@ -78,7 +79,7 @@ function hasPassedSince(state: ClusterState, event: RepositoryEvent): boolean {
 /** A pipeline counts as passed even if manual jobs are left, such as a deployment that nobody needs today. */
 function hasPassed(pipeline: Pipeline): boolean {
   const { status, counts } = pipeline;
-  return status === 'success' || (status === 'manual' && !hasFailedJob(pipeline) && !counts.blocked);
+  return !hasFailedJob(pipeline) && (status === 'success' || (status === 'manual' && !counts.blocked));
 }
 
 export function noteScheduledResult(changes: ChangeSet, { id, schedule, plan, state, submittedAt }: FinalJob): void {

@@ -226,8 +226,10 @@ export const notePipeline = defineLogCommand({
     if (!isCurrent || (status !== 'running' && asOf < group.index))
       return refuse('conflict', 'the pipeline has changed since this summary was computed');
     const counted = { ...pipeline, counts, ...(allowedFailures !== undefined && { allowedFailures }), asOf };
-    if (isEstimate) putPipeline(changes, counted);
-    else {
+    if (isEstimate) {
+      putPipeline(changes, counted);
+      if (status === 'canceled') notePipelineResult(changes, counted);
+    } else {
       const hasEnded = isFinished({ status });
       const next = { ...counted, status, problem, finishedAt: hasEnded ? now.at : null };
       putPipeline(changes, next);

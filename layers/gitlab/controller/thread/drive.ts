@@ -151,7 +151,11 @@ export class Drive {
     const problem = this.#overQuota ?? needsUser;
     // Check the counts too, because `state.status` ignores child pipelines that no trigger job waits for.
     const isActive = problem !== null || counts.running !== undefined || counts.ready !== undefined;
-    const allowedFailures = jobs.filter(({ status, optional }) => status === 'failed' && optional).length;
+    // A trigger job that may fail allows that for the jobs of its child too.
+    const optional = jobs
+      .filter((job) => job.optional)
+      .flatMap((job) => [job, ...(job.child ? allJobs(job.child) : [])]);
+    const allowedFailures = new Set(optional.filter(({ status }) => status === 'failed')).size;
     const isCounted = allowedFailures > 0 && levelHas(this.#options.level, 'repositories');
     const progress = { counts, ...(isCounted && { allowedFailures }), problem, asOf: this.#asOf };
     if (isActive || state.status === 'ready') return { status: 'running', ...progress };

@@ -34,3 +34,18 @@ it.each([
   replica.system(notePipeline(replica, 2, { status: 'manual', counts: { success: 1, manual: 1 } }));
   expect([...alerts.values()].flatMap(({ unsent }) => unsent.map(({ kind }) => kind))).toEqual(expected);
 });
+
+it.each([
+  ['it is cancelled', { status: 'canceled', counts: { failed: 1, canceled: 1 } }, ['failed']],
+  ['its trigger job does not wait for it', { status: 'success', counts: { success: 1, failed: 1 } }, ['failed']],
+  ['it may fail', { status: 'success', counts: { failed: 1 }, allowedFailures: 1 }, []],
+] as const)('decides about a failed job of a pipeline that has not failed because %s', (_, summary, expected) => {
+  const replica = TestReplica.founded();
+  replica.system({ kind: 'raiseLevel', level: 6 });
+  const notify = { sealed: 'x', host: 'chat.example', clusterUrl: 'https://ci.example' };
+  replica.local({ kind: 'setPipelineSettings', project: 'default', set: [], remove: [], notify }, createPipeline(1));
+  if (summary.status === 'canceled') replica.local({ kind: 'cancelPipeline', id: pipelineOf(replica, 1).id });
+  replica.system(notePipeline(replica, 1, summary));
+  const { alerts } = replica.state.of(GitlabTables);
+  expect([...alerts.values()].flatMap(({ unsent }) => unsent.map(({ kind }) => kind))).toEqual(expected);
+});
