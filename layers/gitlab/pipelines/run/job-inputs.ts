@@ -11,6 +11,7 @@ import { secretLocationOf } from '../../rules/job/stored-values.ts';
 import { type CiVariable, type GivenVariables, Variables } from '../../rules/job/variables.ts';
 import type { ScriptJob, TriggerJob } from '../plan/plan.ts';
 import { keyOfOriginal } from '../variables/private-variables.ts';
+import { needsRepository } from './needs-repository.ts';
 
 // A job that lists its inputs in `QUORATE_INPUTS` asks for reuse. It gets only the listed files, and no variable that
 // differs between pipelines unless it names that variable, so that the jobs of two pipelines can be equal.
@@ -32,9 +33,6 @@ const SETTINGS: ReadonlySet<string> = new Set([INPUTS, SYSTEM, PARENT_SYSTEM, ..
 /** Matches the predefined variables that describe the commit, the pipeline or the user who started it. */
 const OF_EVENT =
   /^(?:CI_(?:COMMIT_|MERGE_REQUEST_|PIPELINE_|UPSTREAM_|OPEN_MERGE_REQUESTS$|JOB_(?:ID|URL)$)|GITLAB_USER_)/;
-/** Matches the commands of git that read the repository of the current folder. */
-const READS_REPOSITORY =
-  /(?<![\w.-])git\s+(?:-\S+\s+(?:[^-\s]\S*\s+)?)*?(?:status|diff[\w-]*|ls-files|ls-tree|grep|log|show|describe|rev-(?:parse|list)|tag|branch)(?![\w-])/;
 const NOT_FRESH = /^(?:false|0|)$/i;
 /** Matches the key of a cache that is named after its job. */
 const OF_JOB = /(?<!\$)\$\{?CI_JOB_NAME(?:_SLUG)?\b/;
@@ -145,10 +143,10 @@ function whyMustRun({ job, artifactsFrom, producers, environmentAbove }: DueJob,
 }
 
 /** Without `.git`, a check such as `test -z "$(git status --porcelain)"` passes, because git fails and prints nothing. */
-function findUseOfGit({ script }: ScriptJob, entries: readonly string[]): string | null {
-  if (!READS_REPOSITORY.test(script.join('\n'))) return null;
+function findUseOfGit({ script, variables }: ScriptJob, entries: readonly string[]): string | null {
+  if (![...script, ...variables.map(({ value }) => value)].some(needsRepository)) return null;
   if (entries.some((entry) => namesGitFolder(entry.replace(/^!/, '')))) return null;
-  return 'its script calls git, which needs .git; if that works in another repository, add !.git to the list';
+  return 'it calls git, which needs .git; if the job does not need that, add !.git to the list';
 }
 
 function markedAsEmpty(key: string): CiVariable {
