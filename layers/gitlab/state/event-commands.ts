@@ -55,6 +55,7 @@ import {
 import {
   baseOfPush,
   isUntested,
+  mayIncludeUnseenPush,
   EVENT_ENDS,
   type EventWithRef,
   hasStatus,
@@ -331,7 +332,8 @@ function acceptEvent(
     const isDoubted = step.kind === 'awaitApproval' && step.isDoubted;
     const doubt = isDoubted && { isDoubted, ...(earlier && { movedFrom: earlier.commit }) };
     // An event that starts no job, as with `[skip ci]`, must pass on the changes that it has taken over.
-    const hasTakenOver = isUntested(waiting) || earlier?.untestedSince !== undefined;
+    const hasTakenOver =
+      isUntested(waiting) || earlier?.untestedSince !== undefined || mayIncludeUnseenPush(event, earlier);
     const untested = hasTakenOver && { untestedSince: before ?? null };
     changes.put(repositoryHeads, headKey(head), { ...head, ...doubt, ...untested });
     abandonEvent(changes, waiting, `the ${describeRef(event.ref)} has moved on to ${event.commit.slice(0, 8)}`);

@@ -116,6 +116,15 @@ export function isUntested(event: Pick<RepositoryEvent, 'stage'> | undefined): b
   return event !== undefined && UNTESTED.includes(event.stage.kind);
 }
 
+/** Returns whether the event may move its branch by more than one push, because the cluster has not accepted each. */
+export function mayIncludeUnseenPush(
+  { ref, commit, pushedFrom }: Pick<EventWithRef, 'ref' | 'pushedFrom'> & { readonly commit: string },
+  head: Pick<RepositoryHead, 'commit'> | undefined,
+): boolean {
+  if (parseRef(ref).kind !== 'branch' || head?.commit === commit) return false;
+  return pushedFrom !== (head?.commit ?? '0'.repeat(commit.length));
+}
+
 /**
  * Returns the commit from which a push counts as having moved its ref, if one is known. A push includes the changes of
  * an earlier one whose pipeline has not started yet, or could not be started, also across a push that starts no job.

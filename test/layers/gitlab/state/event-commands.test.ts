@@ -73,6 +73,7 @@ it('remembers the changes of a failed push after its event is gone', () => {
 
 it.each([
   ['that it has replaced', 'awaits', 1],
+  ['whose delivery was lost', 'is lost', 1],
   ['of no other push', 'has no jobs', 3],
 ])('lets a push without jobs pass on the changes %s', (_, earlier, expected) => {
   const { replica, repositoryEvents, repositoryHeads } = connected();
@@ -84,12 +85,12 @@ it.each([
     expect(replica.system(command)).toMatchObject([{ ok: true }]);
   };
   const push = (event: string, number: number) => {
-    replica.system({ ...REPOSITORY_COMMANDS.receiveRepositoryEvent, event, ref });
+    replica.system({ ...REPOSITORY_COMMANDS.receiveRepositoryEvent, event, ref, pushedFrom: commitId(number - 1) });
     advance(event, { kind: 'awaitApproval', position: { commit: commitId(number) }, isDoubted: false });
   };
   const noJobs = { kind: 'end', stage: { kind: 'noJobs', reason: '[skip ci]' }, isRefGone: false };
   replica.system({ ...REPOSITORY_COMMANDS.noteRepositoryRefs, heads: [{ ref, commit: commitId(1) }] });
-  push('earlier', 2);
+  if (earlier !== 'is lost') push('earlier', 2);
   if (earlier === 'has no jobs') advance('earlier', noJobs);
   push('skipped', 3);
   advance('skipped', noJobs);
