@@ -296,6 +296,12 @@ commands =\n  python -m unittest\n  sh step.sh 1`;
     await expectAsAlone({ ...files, 'tox.ini': ini, 'test_a.py': passing }, 'tox -e step', []);
   });
 
+  test('passes on its exit code only if it is the only one', async () => {
+    const ini = `${files['tox.ini']}\n[testenv:other]`;
+    await expectAsAlone({ ...files, 'tox.ini': ini }, 'tox -e step -- 5');
+    await expectAsAlone({ ...files, 'tox.ini': ini }, 'tox -e step,other -- 5');
+  });
+
   test('is in one report with the others', async () => {
     const script = `TOX_RESULT_JSON=r.json tox -e step,other; grep -cE '"(step|other)":' r.json >>${LOG}`;
     await expectAsAlone({ ...files, 'tox.ini': `${files['tox.ini']}\n[testenv:other]` }, script);
@@ -379,4 +385,29 @@ kill $!; : >"$SHARED/killed"; wait $!; echo published >>${LOG}`;
   );
   expect(run.cases, run.printed).toEqual(['a.test.js#a passed', 'b.test.js#b passed']);
   expect(run.log).toEqual([]);
+});
+
+describe('a listing whose result is not used', () => {
+  test('does not look like a session of pytest that has passed', needs('pytest'), async () => {
+    const files = {
+      'test_a.py': 'def test_a(): assert 0',
+      'conftest.py': `import os
+def pytest_sessionfinish(session, exitstatus):
+    if exitstatus == 0 and not hasattr(session.config, 'workerinput'): ${noteInPython("'published'")}`,
+    };
+    await expectAsAlone(files, `${PYTEST} -n 2`);
+  });
+
+  test('does not start a manage.py without Django', needs('python'), async () => {
+    await expectAsAlone({ 'manage.py': `import os\n${noteInPython("'ran'")}` }, `${PYTHON} manage.py test`);
+  });
+
+  test("does not run Cargo's tests through the user's runner", needs('cargo'), async () => {
+    const files = {
+      'Cargo.toml': '[package]\nname = "x"\nversion = "0.1.0"\nedition = "2021"',
+      'src/lib.rs': `#[test] fn a() { std::process::Command::new("sh").args(["-c", r#"echo ran >>${LOG}"#]).status().unwrap(); }`,
+    };
+    const runner = `export "CARGO_TARGET_$(rustc -vV | sed -n 's/^host: //p' | tr a-z- A-Z_)_RUNNER=env"`;
+    await expectAsAlone(files, `${runner}\ncargo test`);
+  });
 });

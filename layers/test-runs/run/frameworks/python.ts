@@ -1,5 +1,7 @@
 import { randomInt, randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { readTextOrEmpty } from '../../../../node/platform/fs/files.ts';
 import type { BatchResults, Test } from '../../../../src/testing/test.ts';
 import { skipIfFailed } from './common/ignored-failures.ts';
 import type { Configured, FinalPart, Framework, FrameworkRequest, TestStep } from './common/framework.ts';
@@ -76,9 +78,17 @@ export async function detectUnittest(request: FrameworkRequest): Promise<Framewo
 
 export async function detectDjango(request: FrameworkRequest): Promise<Framework | null> {
   const found = findFramework(request, /^(manage\.py|django-admin(\.py)?|(-m)?django)$/);
-  if (found?.args[0] === 'test') return { ...pythonFramework('django', found, request), startupMs: 2000 };
+  if (found?.args[0] === 'test' && (request.name === 'django' || !isOtherManager(found, request)))
+    return { ...pythonFramework('django', found, request), startupMs: 2000 };
   if (request.name === 'django') throw new NotDivided("it is not Django's command `test`", OBSERVER);
   return null;
+}
+
+/** Whether the program is a `manage.py` that does not start Django, and so would run its tests instead of listing them. */
+function isOtherManager({ program }: ProgramInvocation, { folder }: FrameworkRequest): boolean {
+  const path = program.at(-1) ?? '';
+  const text = path.endsWith('manage.py') ? readTextOrEmpty(resolve(folder, path)) : '';
+  return text !== '' && !/django/i.test(text);
 }
 
 /**

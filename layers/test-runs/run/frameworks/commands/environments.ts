@@ -88,7 +88,11 @@ export function environmentsFramework(request: FrameworkRequest, tool: Environme
       `each ${term} of ${name} runs whole on one worker; to divide its tests, pass the command that it runs`,
       ...(request.needsList ? [`filters and the quarantine apply to whole ${term}s, not to the tests in them`] : []),
     ],
-    run: (tests) => ({ ...joinSteps(tests.map(runOne)), ...(isSingle && { showsOutput: true }) }),
+    run(tests) {
+      const step = joinSteps(tests.map(runOne));
+      // The tools pass on the exit code of a failure only if they have a single environment.
+      return isSingle ? { ...step, showsOutput: true } : { ...step, script: `(${step.script}\n) || exit 1` };
+    },
     readResults: async (tests, result) =>
       joinResults(await Promise.all(tests.map((test, key) => readOne(test, key, result)))),
     ...(conclude && { conclude }),

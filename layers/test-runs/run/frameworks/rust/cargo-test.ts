@@ -62,8 +62,8 @@ export async function detectCargoTest(request: FrameworkRequest): Promise<Framew
   if (flag !== undefined) throw new NotDivided(`${flag} runs no tests`, observer);
   if (MAY_BE_REFUSED.test(`${command.join(' ')} `))
     throw new NotDivided('Cargo may refuse its flags for the output', observer);
-  const select = (tests: readonly Test[]): TestStep => ({
-    script: `${cargoPrelude(request)}\nquorate_use_selection\n${withLogFiles(cargoCommand(command), 'cargo')}`,
+  const select = (tests: readonly Test[], words = command): TestStep => ({
+    script: `${cargoPrelude(request)}\nquorate_use_selection\n${withLogFiles(cargoCommand(words), 'cargo')}`,
     files: {
       select: SELECT,
       rustdoc: `#!/bin/sh\n${RUSTDOC}`,
@@ -86,7 +86,8 @@ export async function detectCargoTest(request: FrameworkRequest): Promise<Framew
     ...(split === 'test' && {
       notices: ['--split test does not divide the binaries of cargo test; use cargo nextest'],
     }),
-    list: select([]),
+    // A `runner` of the user's takes the place of ours, and must not run the tests during the listing.
+    list: select([], [...command, ...(command.includes('--') ? [] : ['--']), '--list']),
     configured: () => ({ allowsEmpty: true, ...(isSerial && programs.size > 1 && { notices: [SERIAL_NOTICE] }) }),
     async readList(result) {
       if (/^error: (?:could not compile|failed to)/m.test(result.output) && result.exitCode !== 0)
@@ -97,7 +98,7 @@ export async function detectCargoTest(request: FrameworkRequest): Promise<Framew
       const unit = isSerial && { unit: 'all programs' };
       return Array.from(programs.keys(), (id) => ({ id, suite: id, name: null, group: id, ...unit }));
     },
-    run: select,
+    run: (tests) => select(tests),
     async readResults(tests, result) {
       const parts = await Array.fromAsync(tests, (test, at) => readProgram(test, String(at + 1), result));
       // Each program is judged by its own exit code.

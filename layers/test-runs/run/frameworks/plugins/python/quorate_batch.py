@@ -95,6 +95,8 @@ class Selector:
         if selection is None:
             self.has_only_listed = bool(session.items) and not session.testsfailed
             session.items = []
+            # A hook must not take this session for one that has passed, so it ends like one without tests.
+            session.testscollected = 0
             yield
             return
         export_coverage_run()
