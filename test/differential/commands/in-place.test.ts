@@ -411,3 +411,14 @@ def pytest_sessionfinish(session, exitstatus):
     await expectAsAlone(files, `${runner}\ncargo test`);
   });
 });
+
+test('Django keeps an existing test database, as it does without input', needs('django'), async () => {
+  const files = {
+    'manage.py': 'from django.core.management import execute_from_command_line\nexecute_from_command_line()',
+    'settings.py': `import os
+DATABASES = {'default': {'ENGINE': 'django.db.backends.sqlite3', 'TEST': {'NAME': os.environ['SHARED'] + '/db'}}}`,
+    'test_a.py': 'from django.test import TestCase\nclass A(TestCase):\n    def test_a(self): pass',
+  };
+  const tests = `DJANGO_SETTINGS_MODULE=settings ${PYTHON} manage.py test; echo $? >>${LOG}`;
+  await expectAsAlone(files, `: >"$SHARED/db"; ${tests}; ls "$SHARED" >>${LOG}`);
+});

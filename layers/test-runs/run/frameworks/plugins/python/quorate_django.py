@@ -79,8 +79,10 @@ def execute_selected(command: Command, *labels: str, **options: Any) -> Any:
 
     class Runner(runner):
         def build_suite(self, *args: Any, **named: Any) -> Any:
-            # Turn off `interactive`, or Django would prompt before replacing a database that a stopped batch has left.
-            self.parallel, self.interactive = 0, False
+            self.parallel = 0
+            # Django would prompt before replacing a database that a stopped batch has left. In its place in a script,
+            # the database has the user's name, and is not ours to replace.
+            self.interactive = self.interactive and IS_IN_PLACE
             self.failfast = bool(options.get("failfast") and LEAVES_STOP_TO_FRAMEWORK)
             suite = super().build_suite(*args, **named)
             self.selection = select_from(suite)
