@@ -276,6 +276,12 @@ export const LIMITS = {
   pipelineVariableLength: 100_000,
   /** One dotenv report of a job of a pipeline. */
   pipelineDotenvBytes: 64 * 1024,
+  /** Paths that are tried to find the scripts of a job that lists its inputs. Further scripts are not searched. */
+  pipelineCalledPaths: 500,
+  /** Folders that one such script enters, and in which the paths that it names are tried. */
+  pipelineCalledFolders: 8,
+  /** One such script. A larger one is not searched. */
+  pipelineCalledScriptBytes: 128 * 1024,
   /** The stored plan of a pipeline, with what its children include from elsewhere. */
   pipelineRecordBytes: 64 * 1024 * 1024,
   /** The heap and buffers of the thread in which a node evaluates all pipelines. */

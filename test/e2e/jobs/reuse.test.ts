@@ -154,7 +154,7 @@ describe('reuse', needs('sandboxes'), () => {
         nested: { trigger: { include: 'child.yml', strategy: 'depend' } },
       }),
       'child.yml': JSON.stringify({ inner: listing('parts', { script: 'cat parts' }) }),
-      'src/check.sh': 'test -z "$CI_COMMIT_SHA$CI_JOB_ID" && test "$CI_PIPELINE_MODE" = strict',
+      'src/check.sh': '! env | grep -E "^CI_(COMMIT_SHA|JOB_ID)=" && test "$CI_PIPELINE_MODE" = strict',
       'src/a': 'built',
       'a.sh': 'true',
       parts: '1',
@@ -260,6 +260,20 @@ describe('reuse', needs('sandboxes'), () => {
     commit();
     await pipeline(path);
     expect((await pipeline(path)).ran).toEqual(['generated']);
+  });
+
+  it('gives a job the variables and the repository that its script files use', async () => {
+    const { pipeline } = await team();
+    const listing = (script: string) => ({ variables: { QUORATE_INPUTS: 'ci' }, script });
+    const { path, commit } = await projectFolder({
+      '.gitlab-ci.yml': JSON.stringify({ branch: listing('sh ci/branch.sh'), git: listing('cd ci && sh git.sh') }),
+      'ci/branch.sh': '. "$(dirname "$0")/lib.sh"',
+      'ci/lib.sh': 'test "$CI_COMMIT_BRANCH" = main',
+      'ci/git.sh': 'test -n "$(git ls-files)"',
+    });
+    commit();
+    await pipeline(path);
+    expect((await pipeline(path)).ran).toEqual(['git']);
   });
 
   it('runs the jobs of a child whenever its trigger job is played', async () => {

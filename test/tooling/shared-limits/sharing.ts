@@ -73,6 +73,7 @@ const SEPARATE = [
   'pipelineFileBytes', 'pipelineEventBytes', 'pipelineTagMessageLength', 'pipelineCommitMessageBytes',
   'pipelineValues', 'pipelineNesting', 'pipelineIncludes',
   'pipelineFetchMs', 'pipelineJobs', 'pipelineChildDepth', 'pipelineVariableLength', 'pipelineDotenvBytes',
+  'pipelineCalledFolders', 'pipelineCalledPaths', 'pipelineCalledScriptBytes',
   'startedPipelines', 'pipelineDepth', 'pipelineProblemLength', 'pipelineVariables', 'pipelinePrivateVariables',
   'pipelineSettingsLength',
   'repositoryRefs', 'repositoryBacklog', 'repositoryEvents', 'repositoryVariablesLength', 'protectedTags', 'forgeNewTags',

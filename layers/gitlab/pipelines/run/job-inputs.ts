@@ -56,6 +56,7 @@ export interface DeclaredInputs {
   /** The variables that are defined explicitly for the job. */
   readonly definedVariables: ReadonlySet<string>;
   readonly withheldVariables: ReadonlySet<string>;
+  readonly calledScripts: readonly string[];
 }
 
 interface IgnoredInputs {
@@ -76,6 +77,8 @@ interface DueJob {
   readonly generation?: number;
   /** The environment of the trigger job above it, if that has one. */
   readonly environmentAbove?: string | undefined;
+  /** The texts of the listed scripts that it calls. */
+  readonly calledScripts?: readonly string[];
 }
 
 /**
@@ -88,15 +91,15 @@ export function declaredInputsOf(
   variables: Variables,
   refusal?: string,
 ): DeclaredInputs | IgnoredInputs | null {
-  const { job, given, dotenv, earlierSecrets, generation = 0 } = due;
+  const { job, given, dotenv, earlierSecrets, generation = 0, calledScripts = [] } = due;
   const read = (name: string): string => variables.expand(`$${name}`).trim();
-  const entries = read(INPUTS).match(/\S+/g);
+  const entries = entriesIn(variables);
   if (entries === null) return null;
   const why =
     refusal?.replace('inputs.only: ', '') ??
     whyMustRun(due, variables) ??
     findEmptyExclusion(variables) ??
-    findUseOfGit(job, entries);
+    findUseOfGit([codeOf(job), ...calledScripts], entries);
   if (why !== null) return { kind: 'ignored', warning: `the job ignores ${INPUTS}, because ${why}` };
   // A log masks only the secrets that its job has, and an earlier job may have passed on the value of one.
   const isGiven = (variable: CiVariable): boolean =>
@@ -109,7 +112,7 @@ export function declaredInputsOf(
   const namesWith = (sign: string): string[] => named.flatMap(([, own, name = '']) => (own === sign ? name : []));
   return {
     kind: 'declared',
-    only: patternsOf(entries.filter((entry) => !VARIABLE_ENTRY.test(entry))),
+    only: patternsOf(entries),
     reuse: {
       ...(maxAge !== undefined && { maxAge }),
       ...(read(SYSTEM) !== '' && { system: systemsIn(variables) }),
@@ -118,7 +121,23 @@ export function declaredInputsOf(
     listedVariables: namesWith(''),
     definedVariables: new Set(defined.map(({ key }) => key)),
     withheldVariables: new Set([...namesWith('!'), ...OUTSIDE_KEY]),
+    calledScripts,
   };
+}
+
+/** Returns the files that a job lists, or null if it has no list. */
+export function listedFilesOf(variables: Variables): FileSelection | null {
+  const entries = entriesIn(variables);
+  return entries && FileSelection.of(patternsOf(entries));
+}
+
+/** Returns the script of a job together with its own variables, which may hold commands too. */
+export function codeOf({ script, variables }: ScriptJob): string {
+  return [...script, ...variables.flatMap(({ key, value }) => (key === INPUTS ? [] : value))].join('\n');
+}
+
+function entriesIn(variables: Variables): readonly string[] | null {
+  return variables.expand(`$${INPUTS}`).match(/\S+/g);
 }
 
 /** Returns why a job must run with all files although it lists its inputs, or null if it need not. */
@@ -143,10 +162,10 @@ function whyMustRun({ job, artifactsFrom, producers, environmentAbove }: DueJob,
 }
 
 /** Without `.git`, a check such as `test -z "$(git status --porcelain)"` passes, because git fails and prints nothing. */
-function findUseOfGit({ script, variables }: ScriptJob, entries: readonly string[]): string | null {
-  if (![...script, ...variables.map(({ value }) => value)].some(needsRepository)) return null;
+function findUseOfGit(scripts: readonly string[], entries: readonly string[]): string | null {
+  if (!scripts.some(needsRepository)) return null;
   if (entries.some((entry) => namesGitFolder(entry.replace(/^!/, '')))) return null;
-  return 'it calls git, which needs .git; if the job does not need that, add !.git to the list';
+  return 'it or one of its scripts calls git, which needs .git; if the job does not need that, add !.git to the list';
 }
 
 function markedAsEmpty(key: string): CiVariable {
@@ -227,7 +246,8 @@ function maxAgeIn(variables: Variables): string | undefined {
 }
 
 /** Returns the patterns for the files of the project. `.git` differs in every pipeline, so it has to be named. */
-function patternsOf(written: readonly string[]): readonly string[] {
+function patternsOf(entries: readonly string[]): readonly string[] {
+  const written = entries.filter((entry) => !VARIABLE_ENTRY.test(entry));
   const patterns = written.map((pattern) => pattern.replace(/^(!?)\/+/, '$1./'));
   return patterns.some(namesGitFolder) ? patterns : [...patterns, '!.git'];
 }
@@ -244,11 +264,11 @@ function parseFresh(value: string): boolean {
 
 /**
  * Returns the job without the private variables, those of the event and the settings of reuse, except for those that it
- * lists or that its definition names. A name counts wherever it appears as a word, so `printenv NAME` works like
+ * lists or that its definition or its scripts name. A name counts wherever it appears as a word, so `printenv NAME` works like
  * `$NAME`.
  */
 export function withDeclaredVariables(job: CiJob, declared: DeclaredInputs): CiJob {
-  const { listedVariables, definedVariables, withheldVariables } = declared;
+  const { listedVariables, definedVariables, withheldVariables, calledScripts } = declared;
   const offered = job.variables.filter((variable) => !withheldVariables.has(keyOfOriginal(variable)));
   const isPrivateOrOfEvent = (variable: CiVariable): boolean =>
     variable.private === true || (OF_EVENT.test(variable.key) && !definedVariables.has(variable.key));
@@ -256,7 +276,7 @@ export function withDeclaredVariables(job: CiJob, declared: DeclaredInputs): CiJ
   const named = new Set([
     ...listedVariables,
     ...definedVariables.difference(SETTINGS),
-    ...textsOf(job).flatMap(wordsIn),
+    ...[...textsOf(job), ...calledScripts].flatMap(wordsIn),
   ]);
   // A private variable in a cache's key would expand to nothing if it were withheld. Those of the event stay withheld.
   const inKeys = new Set(job.caches.flatMap(({ key, fallbackKeys }) => [key, ...fallbackKeys].flatMap(wordsIn)));

@@ -57,6 +57,8 @@ export interface PipelineJobStart<Job extends PlannedJob = PlannedJob> {
   readonly producers?: ReadonlyMap<string, ArtifactProducer>;
   /** The secrets of the jobs whose artifacts or dotenv variables it gets. */
   readonly earlierSecrets?: ReadonlySet<string>;
+  /** The texts of the scripts that the job lists and calls. */
+  readonly calledScripts?: readonly string[];
   /** How often a user has retried the job. */
   readonly generation?: number;
   /** Whether the job's project lets it declare its size. */

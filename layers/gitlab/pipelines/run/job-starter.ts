@@ -18,6 +18,8 @@ import { variablesOfSettings } from '../variables/project-variables.ts';
 import { withRegistry } from '../variables/registry-variables.ts';
 import { type ArtifactProducer, depthsOf } from './artifact-times.ts';
 import { describesEvent } from '../project/event-variables.ts';
+import { readCalledScripts } from './called-scripts.ts';
+import { codeOf, listedFilesOf } from './job-inputs.ts';
 import { generatorsOf, planChild } from './child-pipeline.ts';
 import { DeploymentOrder, releasedGroupAbove } from './deployment-order.ts';
 import { throwIfArtifactsGone, throwIfSourcesGone } from './gone-content.ts';
@@ -61,6 +63,8 @@ export class JobStarter {
   #level: number;
   /** The variables of dotenv reports, by the id and the attempt of the job that has reported them. */
   readonly #dotenv = new Map<string, readonly CiVariable[]>();
+  /** The trees of the sources by their digests, which remember the folders that they have read. */
+  readonly #trees = new Map<string, StoredFolder>();
 
   /**
    * @param extra further fields for the jobs that run a script
@@ -118,13 +122,30 @@ export class JobStarter {
       };
       if (job.kind === 'trigger') await this.#startChild({ ...start, job }, named);
       else {
-        const due = { ...start, job, run: recordFor(common.run, Variables.ofJob(given, job, inputs.dotenv)) };
+        const variables = Variables.ofJob(given, job, inputs.dotenv);
+        const run = recordFor(common.run, variables);
+        const due = { ...start, job, run, calledScripts: await this.#calledScripts(job, variables, run) };
         await this.#startScript({ ...due, usesDeclaredSize: declaresSize(due) && (await this.#usesDeclaredSizes()) });
       }
     } catch (error) {
       const spec = failureSpec(common, `ERROR: the job cannot start: ${reasonOf(error, common.run)}`);
       await this.#run.submit(common, spec);
     }
+  }
+
+  async #calledScripts(job: ScriptJob, variables: Variables, { sources }: RunRecord): Promise<readonly string[]> {
+    const listed = listedFilesOf(variables);
+    if (listed === null) return [];
+    const tree = this.#trees.getOrInsertComputed(sources, () => new StoredFolder(this.#run.client, parseName(sources)));
+    return await readCalledScripts(codeOf(job), async (path) => {
+      if (!listed.at(path, 'file').isSelected) return null;
+      const bytes = await tree
+        .read(`${FOLDERS.checkout}/${path}`, 'pipelineCalledScriptBytes')
+        .catch((error: unknown) =>
+          error instanceof Rejection && error.code === 'tooLarge' ? null : throwIfSourcesGone(error),
+        );
+      return bytes && new TextDecoder().decode(bytes);
+    });
   }
 
   async #connectedName(): Promise<string | undefined> {

@@ -8,7 +8,7 @@ const COMMANDS = [
 
 /** Matches the program or the variable `GIT`, its options with their values, and then one of the commands. */
 const CALL = new RegExp(
-  String.raw`(?:(?<![\w.-])git|\$\{?GIT\}?)"?\s+(?:-\S+\s+(?:[^-\s]\S*\s+)?)*?(?:${COMMANDS.join('|')})(?![\w-])`,
+  String.raw`(?:(?<![\w.-])git|\$[{(]?GIT[})]?)"?\s+(?:-\S+\s+(?:(?:"[^"]*"|'[^']*'|[^-"'\s]\S*)\s+)?)*?(?:${COMMANDS.join('|')})(?![\w-])`,
 );
 
 /** Returns whether shell code appears to call git in a way that needs a repository. */

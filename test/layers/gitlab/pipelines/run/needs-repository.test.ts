@@ -5,6 +5,8 @@ it.each([
   'test -z "$(git status --porcelain)"',
   '/usr/bin/git -C src --no-pager diff --exit-code',
   'git \\\n  clean -nd',
+  'git -c "user.name=a b" status',
+  '$(GIT) diff',
   '"$GIT" check-ignore a.o',
 ])('notices %j', (code) => {
   expect(needsRepository(code)).toBe(true);
