@@ -44,7 +44,8 @@ export function notePipelineResult(changes: ChangeSet, pipeline: Pipeline): void
   if (changes.state.groups.get(id)?.trust === 'fork') return;
   const { repositoryEvents, alerts } = changes.state.of(GitlabTables);
   const event = repositoryEvents.get(pipeline.event ?? '');
-  const wasPlayed = pipeline.epoch > 0;
+  // A cancellation begins a new epoch too. So does a new owner, which can only cause a further notification.
+  const wasPlayed = pipeline.epoch > 0 && status !== 'canceled';
   if (hasFailed && !wasPlayed && event !== undefined && hasPassedSince(changes.state, event)) return;
   // A run from a working copy may have only some of the jobs, so it says nothing about those of the forge's pushes.
   // Those have the full name of their ref, because a branch and a tag can have the same short one.

@@ -131,9 +131,11 @@ export function listedFilesOf(variables: Variables): FileSelection | null {
   return entries && FileSelection.of(patternsOf(entries));
 }
 
-/** Returns the script of a job together with its own variables, which may hold commands too. */
-export function codeOf({ script, variables }: ScriptJob): string {
-  return [...script, ...variables.flatMap(({ key, value }) => (key === INPUTS ? [] : value))].join('\n');
+/** Returns the scripts of a job together with its own variables, which may hold commands too. */
+export function codeOf({ script, afterScript, variables }: ScriptJob): string {
+  return [...script, ...afterScript, ...variables.flatMap(({ key, value }) => (key === INPUTS ? [] : value))].join(
+    '\n',
+  );
 }
 
 function entriesIn(variables: Variables): readonly string[] | null {

@@ -11,7 +11,10 @@ const CALL = new RegExp(
   String.raw`(?:(?<![\w.-])git|\$[{(]?GIT[})]?)"?\s+(?:-\S+\s+(?:(?:"[^"]*"|'[^']*'|[^-"'\s]\S*)\s+)?)*?(?:${COMMANDS.join('|')})(?![\w-])`,
 );
 
-/** Returns whether shell code appears to call git in a way that needs a repository. */
+/** Matches what separates two words in a list of arguments, as in `spawn('git', ['diff'])`. */
+const BETWEEN_ARGUMENTS = /["'],\s*(?:\[\s*)?["']/g;
+
+/** Returns whether code appears to call git in a way that needs a repository. */
 export function needsRepository(code: string): boolean {
-  return CALL.test(code.replaceAll('\\\n', ' '));
+  return CALL.test(code.replaceAll('\\\n', ' ').replaceAll(BETWEEN_ARGUMENTS, ' '));
 }

@@ -19,16 +19,17 @@ it('a schedule whose token has expired is reported as failed', () => {
 });
 
 it.each([
-  ['a test', 0, ['failed', 'recovered']],
-  ['a job that was played', 1, ['failed']],
-])('a pipeline that waits for its deployment follows the failure of %s', (_, epoch, expected) => {
+  ['a test', 0, 'failed', ['failed', 'recovered']],
+  ['a test in a cancelled pipeline', 1, 'canceled', ['failed', 'recovered']],
+  ['a job that was played', 1, 'failed', ['failed']],
+] as const)('a pipeline that waits for its deployment follows the failure of %s', (_, epoch, status, expected) => {
   const replica = TestReplica.founded();
   replica.system({ kind: 'raiseLevel', level: 6 });
   const notify = { sealed: 'x', host: 'chat.example', clusterUrl: 'https://ci.example' };
   replica.local({ kind: 'setPipelineSettings', project: 'default', set: [], remove: [], notify }, createPipeline(1));
   const { pipelines, alerts } = replica.state.of(GitlabTables);
   pipelines.set(pipelineOf(replica, 1).id, { ...pipelineOf(replica, 1), epoch });
-  replica.system(notePipeline(replica, 1, { status: 'failed', counts: { failed: 1 } }));
+  replica.system(notePipeline(replica, 1, { status, counts: { failed: 1 } }));
   replica.at += 1000;
   replica.local(createPipeline(2));
   replica.system(notePipeline(replica, 2, { status: 'manual', counts: { success: 1, manual: 1 } }));

@@ -7,6 +7,8 @@ it.each([
   'git \\\n  clean -nd',
   'git -c "user.name=a b" status',
   '$(GIT) diff',
+  'subprocess.run(["git", "status"])',
+  "spawnSync('git', ['diff'])",
   '"$GIT" check-ignore a.o',
 ])('notices %j', (code) => {
   expect(needsRepository(code)).toBe(true);
