@@ -78,14 +78,17 @@ export async function detectUnittest(request: FrameworkRequest): Promise<Framewo
 
 export async function detectDjango(request: FrameworkRequest): Promise<Framework | null> {
   const found = findFramework(request, /^(manage\.py|django-admin(\.py)?|(-m)?django)$/);
-  if (found?.args[0] === 'test' && (request.name === 'django' || !isOtherManager(found, request)))
+  if (found?.args[0] === 'test') {
+    if (request.name !== 'django' && mayLackDjango(found, request))
+      throw new NotDivided('its manage.py does not mention Django; --framework django divides it', OBSERVER);
     return { ...pythonFramework('django', found, request), startupMs: 2000 };
+  }
   if (request.name === 'django') throw new NotDivided("it is not Django's command `test`", OBSERVER);
   return null;
 }
 
-/** Whether the program is a `manage.py` that does not start Django, and so would run its tests instead of listing them. */
-function isOtherManager({ program }: ProgramInvocation, { folder }: FrameworkRequest): boolean {
+/** Whether the program is a `manage.py` that may not start Django, and would then run its tests instead of listing them. */
+function mayLackDjango({ program }: ProgramInvocation, { folder }: FrameworkRequest): boolean {
   const path = program.at(-1) ?? '';
   const text = path.endsWith('manage.py') ? readTextOrEmpty(resolve(folder, path)) : '';
   return text !== '' && !/django/i.test(text);
