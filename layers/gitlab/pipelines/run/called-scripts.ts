@@ -15,7 +15,8 @@ const PROGRAM_PATH = /\/[\w+-]+$/;
 /** Matches a word that may be a path, without a leading variable such as `$CI_PROJECT_DIR`. */
 const PATH = /(?<![\w$.+/-])[\w.+/-]+|\/(?<=\$\w+\/)[\w.+/-]+/g;
 /** Matches the folder after `cd`, or after an option such as `make -C`. */
-const ENTERED_FOLDER = /(?<![\w-])(?:cd|pushd|-C|--prefix|--dir|--cwd)[ =]+["']?([\w.+/-]+)/g;
+const ENTERED_FOLDER =
+  /(?<![\w-])(?:cd|pushd|-C|--prefix|--dir(?:ectory)?|--cwd)[ =]+["']?(?:\$\{?\w+\}?)?([\w.+/-]+)/g;
 
 /**
  * Returns the texts of the scripts that some shell code names, and of those that they name in turn.
