@@ -203,6 +203,8 @@ export class EventIntake {
     const { project, url, clusterUrl, settings } = repository;
     const others = trust === 'fork' ? [repository] : this.#tables.repositories.by.project.of(project).from();
     const isOfPush = isOfForge(event) && parseRef(event.ref).kind !== 'pullRequest';
+    // A test of the webhook names the same commit twice, and so says nothing about a push.
+    const pushedFrom = event.pushedFrom === position.commit ? undefined : event.pushedFrom;
     const none = '0'.repeat(position.commit.length);
     const before = baseOfPush(event, head, this.#tables.repositoryEvents.get(head?.event ?? ''), position);
     const preparation: Preparation = {
@@ -223,6 +225,7 @@ export class EventIntake {
         ...seen.variables,
       },
       variables: event.variables ?? {},
+      ...(isOfPush && pushedFrom !== undefined && pushedFrom !== (before ?? none) && { pushedFrom }),
       readable: Array.from(others, (other) => other.url),
     };
     return {

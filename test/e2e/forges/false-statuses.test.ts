@@ -10,6 +10,12 @@ import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { CHECK, connectNew, createTeam } from './connected.ts';
 
+/** A job can be deleted only once its statuses are final, which takes five minutes under a new leader. */
+function untilDeleted(repo: Awaited<ReturnType<typeof connectNew>>, id: string) {
+  const isDeleted = async () => (await repo.quorate(['job', 'delete', id])).code === 0 || null;
+  return waitUntil('the deletion of a job', isDeleted, { timeoutMs: 420_000, everyMs: 5000 });
+}
+
 describe(
   'a commit at Gitea that could look better than it is',
   { ...needs('gitea', 'sandboxes'), timeout: 240_000 },
@@ -126,6 +132,14 @@ describe(
       const waiting = await untilWaiting();
       expect((await repo.quorate(['repo', 'approve', waiting.id, '--json'])).code).toBe(0);
       expect(await repo.verdictOf(commit)).toBe('failure');
+    });
+
+    it('runs a job that only the changes of an earlier, untested push would leave out', async () => {
+      const jobs = { lint: CHECK, test: { script: 'false', except: { changes: ['docs'] } } };
+      const repo = await connectNew(cluster(), gitea, 'merged-pushes', { check: CHECK });
+      await repo.verdictOf(repo.push('work', { other: '' }));
+      expect(await repo.verdictOf(repo.push('work', { '.gitlab-ci.yml': 'invalid', docs: '' }))).toBe('error');
+      expect(await repo.verdictOf(repo.push('work', { '.gitlab-ci.yml': JSON.stringify(jobs) }))).toBe('failure');
     });
 
     it('includes a connected repository whose path has another case', async () => {
@@ -398,7 +412,7 @@ describe(
       await waitUntil('the success', hasPassed, { timeoutMs: 120_000 });
     });
 
-    it('is not deployed over a newer one whose job was deleted', async () => {
+    it('is not deployed over a newer one whose job was deleted', { timeout: 600_000 }, async () => {
       const gate = { script: 'true', rules: [{ exists: ['held'], when: 'manual' }] };
       const deploy = { stage: 'deploy', environment: 'live', script: 'true' };
       const repo = await connectNew(cluster(), gitea, 'deleted', { gate, deploy });
@@ -409,7 +423,7 @@ describe(
       repo.copy.git('rm', 'held');
       expect(await repo.verdictOf(repo.push('main', {}))).toBe('success');
       const { items } = await repo.client.call('GET /v1/deployments', {});
-      await repo.client.jobs.delete(items[0]!.job);
+      await untilDeleted(repo, items[0]!.job);
       const played = await repo.quorate(['pipeline', 'play', 'gate', id]);
       expect(played.stdout + played.stderr).toContain('has begun or waits to deploy to live');
     });
@@ -448,20 +462,15 @@ describe(
       expect((await repo.quorate(['job', 'delete', id])).stderr).toContain('which need the job');
     });
 
-    // A new leader takes five minutes to regard the statuses as final.
     it('lets its jobs be deleted if it is cancelled after a first deletion', { timeout: 600_000 }, async () => {
       const jobs = { check: CHECK, other: CHECK, optional: { script: 'true', when: 'manual' } };
-      const repo = await connectNew(cluster(), gitea, 'deleted', jobs);
+      const repo = await connectNew(cluster(), gitea, 'deleted-twice', jobs);
       const commit = repo.push('change', { other: '' });
       const first = await repo.submittedJob(commit, 'check');
       const second = await repo.submittedJob(commit, 'other');
-      const untilDeleted = (id: string) => {
-        const isDeleted = async () => (await repo.quorate(['job', 'delete', id])).code === 0 || null;
-        return waitUntil('the deletion of a job', isDeleted, { timeoutMs: 420_000, everyMs: 5000 });
-      };
-      await untilDeleted(first.id);
+      await untilDeleted(repo, first.id);
       await repo.client.pipelines.cancel(first.spec.group!);
-      await untilDeleted(second.id);
+      await untilDeleted(repo, second.id);
     });
 
     it('is not played or retried after a new connection, which could not change its status', async () => {
