@@ -39,6 +39,11 @@ export function judgeEvent(event: EventWithRef, facts: RefFacts): Judgement {
     const kind = event.commit === null || (isRepeated && event.restartedBy === undefined) ? 'ignored' : 'superseded';
     return { kind: 'end', stage: { kind, reason }, isRefGone: current === null };
   }
+  // The branch is back. Only the delivery of its new push says that it is new, so that all its files count as changed.
+  if (event.cause === 'delivery' && event.commit === null && parseRef(event.ref).kind === 'branch') {
+    const reason = `the ${name} has been pushed again since its deletion`;
+    return { kind: 'end', stage: { kind: 'ignored', reason }, isRefGone: false };
+  }
   // The comparison of refs has found this push before its delivery has arrived.
   if (head?.isDoubted && isDeliveredPush(event, head)) return { kind: 'accept' };
   if (head?.event && head.event !== event.id && !hasMoved(head, current)) {

@@ -21,6 +21,11 @@ it('starts nothing for a repeated, late or invented delivery', () => {
   expect(judge(3, { current: null })).toMatchObject({ kind: 'end', isRefGone: true });
 });
 
+it('leaves a branch that is back after its deletion to the delivery of its new push', () => {
+  expect(judge(3, {}, { commit: null })).toMatchObject({ stage: { kind: 'ignored' }, isRefGone: false });
+  expect(judge(3, {}, { commit: null, cause: 'poll' })).toMatchObject({ kind: 'accept' });
+});
+
 it('runs a push that has waited for approval only because its delivery was late', () => {
   const head = { commit: commitId(2), event: 'earlier', isDoubted: true } as RepositoryHead;
   const pushedFrom = commitId(0);
