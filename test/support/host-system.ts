@@ -8,8 +8,10 @@ export function copyPrograms(programs: readonly string[], root: string): void {
   for (const program of programs) cpSync(realpathSync(program), join(root, 'bin', basename(program)));
   const libraries = execFileSync('ldd', programs, { encoding: 'utf8' }).matchAll(/(?<=\s)\/[^\s:]+(?= \()/g);
   for (const [library] of libraries) {
-    mkdirSync(join(root, dirname(library)), { recursive: true });
-    cpSync(realpathSync(library), join(root, library));
+    // The copy has no cache of the loader, which then searches only its default folders.
+    const path = /^(?:\/usr)?\/lib/.test(library) ? library : `/usr/lib/${basename(library)}`;
+    mkdirSync(join(root, dirname(path)), { recursive: true });
+    cpSync(realpathSync(library), join(root, path));
   }
 }
 
@@ -28,7 +30,7 @@ export function copyCompiler(root: string): void {
   const source = join(root, 'tmp/small.cc');
   const program = join(root, 'tmp/small');
   writeFileSync(source, '#include <cstdio>\nint main() { std::puts(""); }\n');
-  const gcc = (...args: string[]) => execFileSync('gcc', args, { encoding: 'utf8' }).trim();
+  const gcc = (...args: string[]) => execFileSync('/usr/bin/gcc', args, { encoding: 'utf8' }).trim();
   const headers = gcc('-M', '-O2', '-D_FORTIFY_SOURCE=1', source).match(/\/[^\s:]+/g) ?? [];
   const linked = gcc('-Wl,--trace,--no-as-needed', '-o', program, source, '-lstdc++', '-lm').split('\n');
   const parts = ['cc1plus', 'collect2'].map((name) => gcc(`-print-prog-name=${name}`));

@@ -18,6 +18,8 @@ const STARTUP = [
 const BUILD = [
   '--symlink_prefix=built-',
   '--incompatible_strict_action_env',
+  // Images and sandboxes have the system's compiler, and may lack one that comes first on the PATH.
+  '--repo_env=CC=/usr/bin/gcc',
   '--color=no',
   '--curses=no',
   '--show_progress_rate_limit=60',
