@@ -83,7 +83,7 @@ export async function startEventPipeline(
 }
 
 /**
- * Drops the changes of earlier pushes if they leave out a job that this push selects, as they can through
+ * Drops the changes of earlier pushes if they leave out or alter a job that this push selects, as through
  * `except:changes` or `when: never`. The commit would otherwise pass without a job that GitLab runs for it.
  */
 async function withBaseThatLosesNoJob(
@@ -96,7 +96,11 @@ async function withBaseThatLosesNoJob(
   const jobsOf = async (some: Preparation): Promise<ReadonlySet<string>> => {
     await using source = await open(some);
     const plan = source.isSkipped ? null : (await planRun(source)).plan;
-    return new Set(plan?.jobs.map(({ name }) => name));
+    return new Set(
+      plan?.jobs.map(({ name, when, allowFailure, variables }) =>
+        JSON.stringify([name, when, allowFailure, variables]),
+      ),
+    );
   };
   return (await jobsOf(alone)).isSubsetOf(await jobsOf(preparation)) ? preparation : alone;
 }

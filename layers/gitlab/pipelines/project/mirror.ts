@@ -72,7 +72,13 @@ export function gitVariablesFor(
  */
 export async function updateMirror(
   folder: string,
-  { url, commit, readable, predefined }: Pick<Preparation, 'url' | 'commit' | 'readable' | 'predefined'>,
+  {
+    url,
+    commit,
+    readable,
+    predefined,
+    pushedFrom,
+  }: Pick<Preparation, 'url' | 'commit' | 'readable' | 'predefined' | 'pushedFrom'>,
 ): Promise<readonly string[]> {
   await mkdir(folder, { recursive: true });
   // Only one job uses a mirror at a time, so any lock is that of a job that was killed.
@@ -94,12 +100,13 @@ export async function updateMirror(
     });
   }
   // After a force push, no ref leads to the commit before it.
-  const before = predefined['CI_COMMIT_BEFORE_SHA'] ?? '';
-  // If the forge no longer has that commit, planning warns of the missing base.
-  if (!/^0*$/.test(before))
+  for (const before of [predefined['CI_COMMIT_BEFORE_SHA'] ?? '', pushedFrom ?? '']) {
+    if (/^0*$/.test(before)) continue;
+    // If the forge no longer has that commit, planning warns of the missing base.
     await fetchCommit(folder, before).catch((error: unknown) => {
       if (!commitIsRefused(error)) throw new ForgeUnreachable(errorMessage(error));
     });
+  }
   return await fetchSubmodules({ folder, url, commit }, readable);
 }
 
