@@ -41,6 +41,7 @@ it('asks before local changes get protected variables, but only in a terminal', 
   copy.git('update-ref', '-d', 'refs/remotes/origin/main');
   expect((await run()).stderr).toContain('this run has local changes: unpushed commits');
   copy.git('update-ref', '-d', 'refs/remotes/upstream/main');
+  copy.git('remote', 'add', 'origin', copy.path);
   copy.git('update-ref', 'refs/remotes/origin/feature', 'HEAD');
   expect((await run()).stderr).toContain('this run has local changes: commits that may not be pushed');
 });
