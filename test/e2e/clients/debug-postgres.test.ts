@@ -18,7 +18,7 @@ const COPY_PROGRAMS = `
 version=$(ls /usr/lib/postgresql | tail -n 1) && from=/usr/lib/postgresql/$version
 programs="$from/bin/postgres $from/bin/initdb $from/bin/psql $from/lib/plpgsql.so $from/lib/dict_snowball.so"
 cp -RL --parents $programs /usr/share/postgresql/$version $(ldd $programs | grep -o '[[:space:]]/[^ ]*' | sort -u) .
-mkdir -p bin etc && mkdir -m 1777 tmp && cp "$(command -v busybox)" bin/
+mkdir -p bin etc && mkdir -m 1777 tmp && cp "$(command -v busybox)" bin/ && cp /etc/ld.so.cache etc/
 for name in $(busybox --list); do [ -e "bin/$name" ] || ln -s busybox "bin/$name"; done
 ln -s $from/bin/postgres $from/bin/initdb $from/bin/psql bin/
 printf 'root:x:0:0::/:/bin/sh\\npostgres:x:70:70::/tmp:/bin/sh\\n' >etc/passwd`;
