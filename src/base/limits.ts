@@ -216,6 +216,8 @@ export const LIMITS = {
   allRepositoryRefs: 400_000,
   /** Events of one repository that the cluster has not yet compared with the forge. */
   repositoryBacklog: 500,
+  /** Events of one repository that wait for their pipelines. Beyond that, a push replaces the one before it. */
+  repositoryWaitingPushes: 500,
   /** Events of one repository that are kept although they have started no pipeline. */
   repositoryEvents: 500,
   /** Such events that are kept while their statuses cannot be posted. */

@@ -67,7 +67,12 @@ export async function compareRefs(
   ]);
   // Otherwise each comparison would add an event for a ref about which the forge does not answer.
   for (const event of repositoryEvents.by.received.of(id).from()) if (isOfForge(event)) changed.delete(event.ref ?? '');
-  const events = [...changed].slice(0, EVENTS_AT_ONCE).map((ref) => ({ ...POLLED, id, event: newId(), ref }));
+  // The event of a branch waits for deliveries, and must not take in the pushes that follow meanwhile.
+  const commitOf = (ref: string): string | null =>
+    (parseRef(ref).kind === 'branch' ? current.get(ref)?.commit : null) ?? null;
+  const events = [...changed]
+    .slice(0, EVENTS_AT_ONCE)
+    .map((ref) => ({ ...POLLED, id, event: newId(), ref, commit: commitOf(ref) }));
   if (events.length > 0) await propose(context, events);
 }
 

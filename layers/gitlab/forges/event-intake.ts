@@ -4,7 +4,8 @@ import type { JobView } from '../../../src/api/views/views.ts';
 import { assert, Rejection } from '../../../src/base/errors.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import { shorten } from '../../../src/base/text.ts';
-import { judgeEvent } from '../rules/forges/judge-event.ts';
+import { baseOfPush, isBranchEvent, nextOfBranch, noCommitLike } from '../rules/forges/branch-pushes.ts';
+import { isDeliveredPush, judgeEvent } from '../rules/forges/judge-event.ts';
 import { type Preparation, PREPARATION_EXITS, preparationSpec } from '../rules/forges/preparation.ts';
 import {
   FULL_REF,
@@ -15,14 +16,7 @@ import {
   type RepositoryHead,
   serverOfRepository,
 } from '../rules/forges/repository.ts';
-import {
-  baseOfPush,
-  commitKey,
-  type EventWithRef,
-  isDeliveredPush,
-  isOfForge,
-  type RepositoryEvent,
-} from '../rules/forges/repository-event.ts';
+import { commitKey, type EventWithRef, isOfForge, type RepositoryEvent } from '../rules/forges/repository-event.ts';
 import type { VariableValues } from '../rules/job/variables.ts';
 import type { EventStep } from '../state/event-commands.ts';
 import { findUntestedRefs, isSourceOfRequest, lacksEvent } from '../state/repository-events.ts';
@@ -33,6 +27,7 @@ import { BRANCHES_AND_TAGS, compareRefs, isChangedTag, whyTagsAreSkipped, withPu
 import { FORGE_TIMES, type ForgeContext } from './forge-context.ts';
 import { lookAtRef, type SeenRef } from './look-at-ref.ts';
 import { OutsideFailure } from './outside-requests.ts';
+import { isOvertakenPush } from './overtaken-push.ts';
 import { Pause } from './pause.ts';
 
 /** GitLab names at most this many merge requests in `CI_OPEN_MERGE_REQUESTS`. */
@@ -45,6 +40,8 @@ export class EventIntake {
   readonly #pause: Pause;
   /** The events about which the forge has not answered. Each has a pause of its own. */
   readonly #failing = new Map<string, Pause>();
+  /** Until when each event of a branch waits for missing deliveries. */
+  readonly #waitsUntil = new Map<string, number>();
   /** When all refs are next compared with the forge. A new leader does that at once. */
   #pollAt = -Infinity;
   #pollTriedAt: number;
@@ -85,8 +82,9 @@ export class EventIntake {
           this.#pollAt = monotonicNow() + FORGE_TIMES.pollMs;
         }
         this.#pause.reset();
-        for (const id of this.#failing.keys())
-          if (this.#tables.repositoryEvents.get(id)?.stage.kind !== 'received') this.#failing.delete(id);
+        for (const ofEvents of [this.#failing, this.#waitsUntil])
+          for (const id of ofEvents.keys())
+            if (this.#tables.repositoryEvents.get(id)?.stage.kind !== 'received') ofEvents.delete(id);
         if (this.#failing.size === 0) await forges.noteProblem(this.#id, 'reading', null);
       } catch (error) {
         if (!(error instanceof OutsideFailure) || signal.aborted) throw error;
@@ -105,8 +103,17 @@ export class EventIntake {
   #nextReceived(): EventWithRef | undefined {
     const now = this.#context.monotonicNow();
     if (now >= this.#pollAt && now >= this.#pollTriedAt + FORGE_TIMES.pollMs) return undefined;
-    const received = this.#tables.repositoryEvents.by.received.of(this.#id).from().filter(hasRef);
-    const [next] = Pause.inTurn(received, ({ id }) => this.#failing.get(id));
+    const { repositoryEvents, repositoryHeads } = this.#tables;
+    const received = repositoryEvents.by.received.of(this.#id).from().filter(hasRef).toArray();
+    const hasWaited = ({ id }: EventWithRef): boolean =>
+      now >= this.#waitsUntil.getOrInsert(id, now + FORGE_TIMES.deliveryMs);
+    const ofBranches = new Set(
+      Array.from(Map.groupBy(received.filter(isBranchEvent), headKey), ([key, events]) =>
+        nextOfBranch(events, repositoryHeads.get(key), hasWaited),
+      ),
+    );
+    const due = received.filter((event) => !isBranchEvent(event) || ofBranches.has(event));
+    const [next] = Pause.inTurn(due, ({ id }) => this.#failing.get(id));
     return next !== undefined && this.#failing.get(next.id)?.isOver !== false ? next : undefined;
   }
 
@@ -133,7 +140,9 @@ export class EventIntake {
         return await this.#advance(event, head?.event ?? null, step);
       }
     }
-    const seen = await lookAtRef(forge, repository, event, signal);
+    const present = await lookAtRef(forge, repository, event, signal);
+    const isOvertaken = present !== null && (await isOvertakenPush(replica.state, forge, event, present, signal));
+    const seen = isOvertaken && event.commit !== null ? { ...present, position: { commit: event.commit } } : present;
     const ofCommit = repositoryEvents.by.commit.of(commitKey(event)).from();
     const previous = repositoryEvents.get(head?.event ?? '');
     const isProtectedBranch = seen?.trust === 'protected' && parseRef(event.ref).kind === 'branch';
@@ -146,6 +155,7 @@ export class EventIntake {
       head: head && { ...head, event: previous?.id ?? null, ...(isRewound && { isDoubted: true }) },
       isSourceOfRequest: isSourceOfRequest(replica.state, event),
       isProtectedBranch,
+      isOvertaken,
       isRepeated: ofCommit.some(({ id, ref }) => id !== event.id && ref === event.ref),
     });
     if (judgement.kind === 'end') {
@@ -153,14 +163,20 @@ export class EventIntake {
       if (judgement.stage.kind === 'superseded') this.#pollAt = -Infinity;
       return await this.#advance(event, head?.event ?? null, judgement);
     }
+    if (judgement.kind === 'infer')
+      return await this.#advance(event, head?.event ?? null, { kind: 'infer', event: newId() });
     assert(seen !== null, 'an accepted ref exists');
     await this.#includeSourceBranch(seen);
     const variables = { ...(await this.#openRequestsOf(repository, event, seen, signal)), ...seen.variables };
-    const isDoubted = await this.#isDoubted(repository, event, seen, head, signal);
+    // The head of such an event has gone on, and `isOvertakenPush` has found no doubt about it.
+    const isBehind = isOvertaken && event.restartedBy !== undefined;
+    const isDoubted = !isBehind && (await this.#isDoubted(repository, event, seen, head, signal));
+    const isOfPush = isOfForge(event) && parseRef(event.ref).kind !== 'pullRequest';
+    const base = isOfPush ? { before: baseOfPush(event, seen.position.commit, head, previous) } : {};
     const step: EventStep =
       isDoubted || this.#needsApproval(event, seen, head)
-        ? { kind: 'awaitApproval', position: seen.position, isDoubted }
-        : this.#preparingStep(repository, event, { ...seen, variables }, head);
+        ? { kind: 'awaitApproval', position: seen.position, isDoubted, ...base }
+        : this.#preparingStep(repository, event, { ...seen, variables }, base);
     await this.#advance(event, head?.event ?? null, step);
     const untested = findUntestedRefs(replica.state, this.#id);
     if (untested.some(({ commit }) => commit === seen.position.commit)) this.#pollAt = -Infinity;
@@ -192,21 +208,15 @@ export class EventIntake {
     if (result?.ok === false && result.code !== 'tooManyRequests') throw new OutsideFailure(result.message);
   }
 
-  /** @param head where the cluster has last seen the ref, which is the present commit after a retry */
   #preparingStep(
     repository: Repository,
     event: EventWithRef,
     seen: SeenRef,
-    head: RepositoryHead | undefined,
+    base: Pick<RepositoryEvent, 'before'>,
   ): EventStep {
     const { position, trust } = seen;
     const { project, url, clusterUrl, settings } = repository;
     const others = trust === 'fork' ? [repository] : this.#tables.repositories.by.project.of(project).from();
-    const isOfPush = isOfForge(event) && parseRef(event.ref).kind !== 'pullRequest';
-    // A test of the webhook names the same commit twice, and so says nothing about a push.
-    const pushedFrom = event.pushedFrom === position.commit ? undefined : event.pushedFrom;
-    const none = '0'.repeat(position.commit.length);
-    const before = baseOfPush(event, head, this.#tables.repositoryEvents.get(head?.event ?? ''), position);
     const preparation: Preparation = {
       project,
       url,
@@ -221,16 +231,16 @@ export class EventIntake {
         CI_PIPELINE_SOURCE: isOfForge(event) ? 'push' : event.cause,
         ...(repository.ownId !== undefined && { CI_PROJECT_ID: repository.ownId }),
         CI_COMMIT_REF_PROTECTED: String(trust === 'protected'),
-        CI_COMMIT_BEFORE_SHA: isOfPush ? (before ?? none) : none,
+        CI_COMMIT_BEFORE_SHA: base.before ?? noCommitLike(position.commit),
         ...seen.variables,
       },
       variables: event.variables ?? {},
-      ...(isOfPush && pushedFrom !== undefined && pushedFrom !== (before ?? none) && { pushedFrom }),
       readable: Array.from(others, (other) => other.url),
     };
     return {
       kind: 'prepare',
       position,
+      ...base,
       trust,
       job: newId() as JobId,
       spec: preparationSpec(repository, preparation),

@@ -22,6 +22,8 @@ export const FORGE_TIMES = {
   reviewMs: 250,
   /** How often the leader compares all refs of a repository with the forge. */
   pollMs: 60_000,
+  /** How long an event of a branch waits for the deliveries that are missing before it. */
+  deliveryMs: 15_000,
   /** How long the API of a forge may take to know a branch that git has. */
   recordMs: 5 * 60_000,
   /** How long after its last change a commit's statuses are read back. */

@@ -12,7 +12,7 @@ import { isLfsWarning, isMissingFileWarning } from './project/check-out-files.ts
 import { CONFIG_FILE } from './project/checkout.ts';
 import { EVENT_VARIABLE } from './project/event-variables.ts';
 import { gitVariablesFor, updateMirror } from './project/mirror.ts';
-import { openProject, type OpenProjectOptions, type Project } from './project/open-project.ts';
+import { openProject, type OpenProjectOptions } from './project/open-project.ts';
 import { GitSnapshot } from './project/snapshot.ts';
 import type { PipelineListener } from './run/pipeline-event.ts';
 import type { JobSettings } from './run/record.ts';
@@ -45,9 +45,7 @@ export async function startEventPipeline(
     return { pipeline: null, reason: `the commit has no ${CONFIG_FILE}` };
 
   const withCache = { ...env, XDG_CACHE_HOME: resolve(MIRROR_FOLDER, 'cache') };
-  const open = (some: Preparation): Promise<Project> =>
-    openProject({ ...projectOptions(some, stored), directory }, withCache);
-  await using source = await open(await withBaseThatLosesNoJob(preparation, open));
+  await using source = await openProject({ ...projectOptions(preparation, stored), directory }, withCache);
   if (source.isSkipped) return { pipeline: null, reason: 'the commit message has [skip ci]' };
   const { plan, played, reason, warnings } = await planRun(source);
   const messages = warnings.filter((warning) => !isDaemonWarning(warning)).map(formatProblem);
@@ -80,29 +78,6 @@ export async function startEventPipeline(
   } as const;
   const { run } = await startPipeline(client, source, request, { signal: refusal.signal, onEvent });
   return { pipeline: run.group.id };
-}
-
-/**
- * Drops the changes of earlier pushes if they leave out or alter a job that this push selects, as through
- * `except:changes` or `when: never`. The commit would otherwise pass without a job that GitLab runs for it.
- */
-async function withBaseThatLosesNoJob(
-  preparation: Preparation,
-  open: (preparation: Preparation) => Promise<Project>,
-): Promise<Preparation> {
-  const { pushedFrom, predefined } = preparation;
-  if (pushedFrom === undefined) return preparation;
-  const alone = { ...preparation, predefined: { ...predefined, CI_COMMIT_BEFORE_SHA: pushedFrom } };
-  const jobsOf = async (some: Preparation): Promise<ReadonlySet<string>> => {
-    await using source = await open(some);
-    const plan = source.isSkipped ? null : (await planRun(source)).plan;
-    return new Set(
-      plan?.jobs.map(({ name, when, allowFailure, variables }) =>
-        JSON.stringify([name, when, allowFailure, variables]),
-      ),
-    );
-  };
-  return (await jobsOf(alone)).isSubsetOf(await jobsOf(preparation)) ? preparation : alone;
 }
 
 /** @throws Rejection if a variable of the user would change the event */

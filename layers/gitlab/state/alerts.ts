@@ -4,11 +4,11 @@ import type { FinalJob } from '../../../src/jobs/job.ts';
 import { nameOfSchedule, type Schedule } from '../../../src/schedules/schedule.ts';
 import type { ChangeSet, ClusterState } from '../../../src/state/index.ts';
 import { defineLogCommand, DONE } from '../../../src/state/layer.ts';
-import { headKey } from '../rules/forges/repository.ts';
 import { isOfForge, type RepositoryEvent } from '../rules/forges/repository-event.ts';
 import { alertKey, type RunResult } from '../rules/pipelines/alert.ts';
 import { hasFailedJob, type Pipeline } from '../rules/pipelines/pipeline.ts';
 import { putNewest } from './put-newest.ts';
+import { eventsOfRef } from './repository-events.ts';
 import { GitlabTables } from './tables.ts';
 
 // A notification is stored in the entry that ends its run, and removed after its receiver has accepted it. So it is sent
@@ -37,15 +37,13 @@ export function subjectOfPipeline(pipeline: Pick<Pipeline, 'repository' | 'ref' 
 
 /** Notes the end of a pipeline, unless it has run a user's unpushed work or the code of a fork. */
 export function notePipelineResult(changes: ChangeSet, pipeline: Pipeline): void {
-  const { id, project, status, localChanges, createdAt, number, repository, ref, commit } = pipeline;
+  const { id, project, status, localChanges, createdAt, number, repository, ref, commit, wasPlayed } = pipeline;
   // The status hides a failure before a gate, before a cancellation, and in a child that no trigger job waits for.
   const hasFailed = status === 'failed' || (status !== 'running' && hasFailedJob(pipeline));
   if ((!hasFailed && !hasPassed(pipeline)) || localChanges) return;
   if (changes.state.groups.get(id)?.trust === 'fork') return;
   const { repositoryEvents, alerts } = changes.state.of(GitlabTables);
   const event = repositoryEvents.get(pipeline.event ?? '');
-  // A cancellation begins a new epoch too. So does a new owner, which can only cause a further notification.
-  const wasPlayed = pipeline.epoch > 0 && status !== 'canceled';
   if (hasFailed && !wasPlayed && event !== undefined && hasPassedSince(changes.state, event)) return;
   // A run from a working copy may have only some of the jobs, so it says nothing about those of the forge's pushes.
   // Those have the full name of their ref, because a branch and a tag can have the same short one.
@@ -70,11 +68,12 @@ export function notePipelineResult(changes: ChangeSet, pipeline: Pipeline): void
 
 /** Whether the pipeline of a later push to the event's ref has passed. An earlier failure is then no news. */
 function hasPassedSince(state: ClusterState, event: RepositoryEvent): boolean {
-  const { repositoryHeads, repositoryEvents, pipelines } = state.of(GitlabTables);
-  const head = isOfForge(event) ? repositoryHeads.get(headKey({ ...event, ref: event.ref ?? '' })) : undefined;
-  const stage = repositoryEvents.get(head?.event ?? '')?.stage;
-  const pipeline = stage?.kind === 'started' ? pipelines.get(stage.pipeline) : undefined;
-  return pipeline !== undefined && hasPassed(pipeline);
+  const { pipelines } = state.of(GitlabTables);
+  if (!isOfForge(event) || event.ref === null) return false;
+  return eventsOfRef(state, { ...event, ref: event.ref }).some(({ sequence, stage }) => {
+    const pipeline = sequence > event.sequence && stage.kind === 'started' ? pipelines.get(stage.pipeline) : undefined;
+    return pipeline !== undefined && hasPassed(pipeline);
+  });
 }
 
 /** A pipeline counts as passed even if manual jobs are left, such as a deployment that nobody needs today. */

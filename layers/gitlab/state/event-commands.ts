@@ -43,6 +43,7 @@ import {
   submit,
   submitAs,
 } from '../../../src/state/layer.ts';
+import { isBranchEvent } from '../rules/forges/branch-pushes.ts';
 import {
   COMMIT_ID,
   FULL_REF,
@@ -53,21 +54,21 @@ import {
   type RepositoryHead,
 } from '../rules/forges/repository.ts';
 import {
-  baseOfPush,
-  isUntested,
-  mayIncludeUnseenPush,
+  awaitsPipeline,
   EVENT_ENDS,
   type EventWithRef,
   hasStatus,
   isOfForge,
   pageOfEvent,
   type RepositoryEvent,
+  wasAccepted,
 } from '../rules/forges/repository-event.ts';
 import { noteResult, subjectOfPipeline } from './alerts.ts';
 import { GitlabTables } from './tables.ts';
 import {
   abandonEvent,
   checkStatusesAgain,
+  eventsOfRef,
   findEvent,
   isSourceOfRequest,
   pipelinesOfProtectedRefs,
@@ -80,7 +81,10 @@ import { findRepository, POSITION_FIELDS, projectsOfRepository, refuseMoreRefs }
 
 // These commands move events through their stages. rules/forges/repository-event.ts has an overview.
 
-type NewEvent = Pick<RepositoryEvent, 'id' | 'cause' | 'ref' | 'commit' | 'pushedFrom' | 'stage' | 'variables'>;
+type NewEvent = Pick<
+  RepositoryEvent,
+  'id' | 'cause' | 'ref' | 'commit' | 'pushedFrom' | 'isDeletion' | 'stage' | 'variables'
+>;
 
 /** Stores a delivery, or a change of a ref that the leader has found. */
 export const receiveRepositoryEvent = defineLogCommand({
@@ -93,19 +97,19 @@ export const receiveRepositoryEvent = defineLogCommand({
     ref: orNull(matching(FULL_REF)),
     commit: orNull(matching(COMMIT_ID)),
     pushedFrom: optional(matching(COMMIT_ID)),
+    isDeletion: optional(oneOf(true)),
     /** Why the event starts nothing, if that is already known. */
     ignored: optional(isName),
   },
   feature: 'repositories',
   scope: null,
   system: 'may',
-  apply(
-    changes,
-    { id, event, cause, ref, commit, pushedFrom, ignored = ref === null ? 'it names no ref' : undefined },
-  ) {
+  apply(changes, { id, event, cause, ref, commit, pushedFrom, isDeletion, ...command }) {
+    const ignored = command.ignored ?? (ref === null ? 'it names no ref' : undefined);
     const stage =
       ignored === undefined ? ({ kind: 'received' } as const) : ({ kind: 'ignored', reason: ignored } as const);
-    return addEvent(changes, id, { id: event, cause, ref, commit, ...(pushedFrom && { pushedFrom }), stage });
+    const ofPush = { ...(pushedFrom && { pushedFrom }), ...(isDeletion && { isDeletion }) };
+    return addEvent(changes, id, { id: event, cause, ref, commit, ...ofPush, stage });
   },
 });
 
@@ -173,11 +177,11 @@ function addEvent(changes: ChangeSet, id: string, event: NewEvent): CommandResul
   if (known !== undefined)
     return known.repository === id ? { ok: true, existed: true } : refuse('conflict', 'the id is already in use');
   // Any reader can cause deliveries by editing a pull request. Of two equal ones, the second has not been examined yet.
-  const isEqual = ({ cause, ref, commit }: RepositoryEvent): boolean =>
-    cause === 'delivery' && ref === event.ref && commit === event.commit;
+  const isEqual = (other: RepositoryEvent): boolean =>
+    (['cause', 'ref', 'commit', 'pushedFrom', 'isDeletion'] as const).every((key) => other[key] === event[key]);
   const received = repositoryEvents.by.received.of(id).from().toArray();
   if (event.cause === 'delivery' && received.filter(isEqual).length >= 2) return DONE;
-  // Restarted events must not keep new ones from making their commits pending. Each ref has few of those.
+  // Restarted events must not keep new ones from making their commits pending. `replacedEvents` bounds them.
   const backlog = received.filter((one) => !hasStatus(one));
   const limit = { name: 'repositoryBacklog', value: LIMITS.repositoryBacklog };
   if (event.stage.kind === 'received' && backlog.length >= limit.value)
@@ -233,11 +237,17 @@ function refuseStage({ stage }: RepositoryEvent, problem: string): Refusal {
   return refuse('wrongState', `the event ${problem}${'reason' in stage ? `: ${stage.reason}` : ''}`);
 }
 
-const ACCEPTED_FIELDS = { position: shape(POSITION_FIELDS) };
+const ACCEPTED_FIELDS = {
+  position: shape(POSITION_FIELDS),
+  /** The base of the push of a branch or tag. */
+  before: optional(matching(COMMIT_ID)),
+};
 
 const isStep = variants({
   /** The event starts no pipeline. With `isRefGone`, the head of its ref is removed. */
   end: { stage: shape({ kind: oneOf('ignored', ...EVENT_ENDS), reason: isName }), isRefGone: isBoolean },
+  /** The event stays received, and a new one with this id says that the branch has been where it begins. */
+  infer: { event: isKeyPart },
   awaitApproval: { ...ACCEPTED_FIELDS, isDoubted: isBoolean },
   prepare: { ...ACCEPTED_FIELDS, trust: oneOf(...REF_TRUSTS), job: isNewJobId, spec: isSpec },
 });
@@ -272,23 +282,39 @@ export const advanceRepositoryEvent = defineLogCommand({
       case 'end':
         if (step.isRefGone && head !== undefined) {
           changes.put(repositoryHeads, headKey(head), null);
-          abandonEvent(changes, waiting, step.stage.reason);
+          for (const other of eventsOfRef(state, head))
+            if (other.id !== id) abandonEvent(changes, other, step.stage.reason);
           endApprovalOfBranch(changes, head);
-        }
+        } else if (event.isDeletion && head !== undefined)
+          changes.put(repositoryHeads, headKey(head), { ...head, wasDeleted: true });
         // The failure of a ref that is gone may no longer count. A delivery for a change that is already known may come
         // from a forge that was restored with older statuses.
         if (step.isRefGone || step.stage.kind === 'ignored')
           checkStatusesAgain(changes, waiting && repositoryEvents.get(waiting.id));
         endEvent(changes, repository, { ...event, ref }, step.stage);
         return DONE;
+      case 'infer':
+        return inferEarlierPush(changes, event, step.event);
       case 'awaitApproval':
       case 'prepare':
-        return acceptEvent(changes, repository, { ...event, ref }, step, waiting);
+        return acceptEvent(changes, repository, { ...event, ref }, step);
       default:
         return unreachable(step);
     }
   },
 });
+
+/** The backlog has no limit for this, because each delivery adds at most one event. */
+function inferEarlierPush(changes: ChangeSet, later: RepositoryEvent, id: string): CommandResult {
+  const { repository, project, ref, pushedFrom: commit } = later;
+  if (commit === undefined || later.hasInferred || changes.state.of(GitlabTables).repositoryEvents.has(id))
+    return refuse('conflict', 'the event follows no unknown push');
+  const { at: createdAt, index: sequence } = changes.now;
+  const stage = { kind: 'received' } as const;
+  putEvent(changes, { id, repository, project, cause: 'poll', ref, commit, stage, createdAt, sequence });
+  putEvent(changes, { ...later, hasInferred: true });
+  return DONE;
+}
 
 /** Ends the wait of a protected branch for approval, if only this closed pull request has needed its jobs. */
 function endApprovalOfBranch(changes: ChangeSet, { repository, branches }: RepositoryHead): void {
@@ -300,11 +326,7 @@ function endApprovalOfBranch(changes: ChangeSet, { repository, branches }: Repos
   if (head === undefined || head.isDoubted || event?.stage.kind !== 'needsApproval') return;
   if (isSourceOfRequest(changes.state, branch)) return;
   // The next request then asks for an approval again.
-  changes.put(repositoryHeads, headKey(head), {
-    ...head,
-    event: null,
-    ...(event.before && { untestedSince: event.before }),
-  });
+  changes.put(repositoryHeads, headKey(head), { ...head, event: null });
   abandonEvent(changes, event, 'its pull request was closed before an approval');
 }
 
@@ -312,44 +334,62 @@ function acceptEvent(
   changes: ChangeSet,
   repository: Repository,
   received: EventWithRef,
-  step: Exclude<EventStep, { readonly kind: 'end' }>,
-  waiting: RepositoryEvent | undefined,
+  step: Extract<EventStep, { readonly position: unknown }>,
 ): CommandResult {
-  const { position } = step;
-  const { repositoryHeads } = changes.state.of(GitlabTables);
-  const { commit } = position;
+  const { state, now } = changes;
+  const { position, before } = step;
+  const { repositoryHeads } = state.of(GitlabTables);
   const earlier = repositoryHeads.get(headKey(received));
-  // An event of the forge waits for room in a full queue. It is accepted first, so that its commit is pending meanwhile.
-  const refusal = step.kind === 'prepare' && isOfForge(received) ? refuseMoreJobs(changes.state, repository) : null;
-  const mustWait = refusal?.code === 'queueFull';
-  if (mustWait && earlier?.event === received.id) return refusal;
-  const before = baseOfPush(received, earlier, waiting, position);
-  const event = { ...received, commit, sequence: changes.now.index, ...(before !== undefined && { before }) };
-  if (isOfForge(event)) {
+  const isRestarted = received.restartedBy !== undefined;
+  // The head has passed this push already, so it keeps its place before the later ones.
+  const isBehind = isRestarted && wasAccepted(received) && earlier !== undefined && earlier.commit !== position.commit;
+  const refusal = step.kind === 'prepare' && isOfForge(received) ? refuseMoreJobs(state, repository) : null;
+  const isQueueFull = refusal?.code === 'queueFull';
+  if (isQueueFull && (isBehind || earlier?.event === received.id)) return refusal;
+  const sequence = isBehind ? received.sequence : now.index;
+  const event = { ...received, commit: position.commit, sequence, ...(before !== undefined && { before }) };
+  if (isOfForge(event) && !isBehind) {
     const head = { ...position, repository: repository.id, project: event.project, ref: event.ref, event: event.id };
-    const full = refuseMoreRefs(changes.state, repository, earlier === undefined ? 1 : 0);
+    const full = refuseMoreRefs(state, repository, earlier === undefined ? 1 : 0);
     if (full !== null) return failEvent(changes, repository, event, full);
     const isDoubted = step.kind === 'awaitApproval' && step.isDoubted;
     const doubt = isDoubted && { isDoubted, ...(earlier && { movedFrom: earlier.commit }) };
-    // An event that starts no job, as with `[skip ci]`, must pass on the changes that it has taken over.
-    const hasTakenOver =
-      isUntested(waiting) || earlier?.untestedSince !== undefined || mayIncludeUnseenPush(event, earlier);
-    const untested = hasTakenOver && { untestedSince: before ?? null };
-    changes.put(repositoryHeads, headKey(head), { ...head, ...doubt, ...untested });
-    abandonEvent(changes, waiting, `the ${describeRef(event.ref)} has moved on to ${event.commit.slice(0, 8)}`);
+    changes.put(repositoryHeads, headKey(head), { ...head, ...doubt });
+    const reason = `the ${describeRef(event.ref)} has moved on to ${event.commit.slice(0, 8)}`;
+    for (const replaced of replacedEvents(state, event)) abandonEvent(changes, replaced, reason);
   }
   if (step.kind === 'awaitApproval') {
     putEvent(changes, { ...event, stage: { kind: 'needsApproval' } });
     return DONE;
   }
-  if (mustWait) {
+  const ahead = earlierWaitingEvents(state, event).at(-1);
+  // An event that has to wait is accepted first, so that its commit is pending meanwhile.
+  if (isQueueFull || ahead?.stage.kind === 'received') {
     putEvent(changes, { restartedBy: SYSTEM.id, ...event, stage: { kind: 'received' } });
     return DONE;
   }
-  const submitted = submitPreparation(changes, repository, step);
+  const isAfterJob = ahead?.job !== undefined && state.jobs.has(ahead.job);
+  const spec = { ...step.spec, ...(isAfterJob && { dependsOn: [{ job: ahead.job, on: 'finished' } as const] }) };
+  const submitted = submitPreparation(changes, repository, { ...step, spec });
   if (!submitted.ok) return failEvent(changes, repository, event, submitted);
   putEvent(changes, { ...event, job: step.job, stage: { kind: 'preparing', trust: step.trust } });
   return DONE;
+}
+
+/** Returns the events that come before this one of the forge on its ref, and still wait for their pipelines. */
+function earlierWaitingEvents(state: ClusterState, event: EventWithRef): readonly RepositoryEvent[] {
+  const isEarlier = ({ id, sequence }: RepositoryEvent): boolean => id !== event.id && sequence < event.sequence;
+  return isOfForge(event) ? eventsOfRef(state, event).filter((other) => isEarlier(other) && awaitsPipeline(other)) : [];
+}
+
+/** Returns the events that a newly accepted one ends. Earlier pushes to a branch go on, unless too many events wait. */
+function replacedEvents(state: ClusterState, event: EventWithRef): readonly RepositoryEvent[] {
+  const earlier = earlierWaitingEvents(state, event);
+  if (!isBranchEvent(event)) return earlier;
+  const { received, preparing } = state.of(GitlabTables).repositoryEvents.by;
+  const waiting = received.of(event.repository).from().filter(hasStatus).toArray().length;
+  const isFull = waiting + preparing.of(event.repository).size > LIMITS.repositoryWaitingPushes;
+  return earlier.filter((one) => one.stage.kind === 'needsApproval' || (isFull && one === earlier.at(-1)));
 }
 
 function submitPreparation(

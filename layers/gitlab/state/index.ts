@@ -11,7 +11,7 @@ import { cancelledPipeline, expiryOfPipeline, wokenPipeline } from '../rules/pip
 import { noteRefusedFiring, noteScheduledResult } from './alerts.ts';
 import * as commands from './commands.ts';
 import { noteDeployment } from './deployments.ts';
-import { prepareRetry, putPipeline, refuseDeletion, removePipeline } from './pipelines.ts';
+import { playedPipeline, prepareRetry, putPipeline, refuseDeletion, removePipeline } from './pipelines.ts';
 import { detach, dropLost } from './restore.ts';
 import { GitlabTables } from './tables.ts';
 import { moveToken, usesOfTokens } from './token-uses.ts';
@@ -71,7 +71,8 @@ export const stateLayer = defineStateLayer({
     // A new job in an idle pipeline was played, so wake the controller to start the jobs after it. Child jobs are
     // ignored, because no stage depends on them.
     const pipeline = parent === null ? changes.state.of(GitlabTables).pipelines.get(id) : undefined;
-    if (pipeline !== undefined && pipeline.status !== 'running') putPipeline(changes, wokenPipeline(pipeline));
+    if (pipeline !== undefined && pipeline.status !== 'running')
+      putPipeline(changes, playedPipeline(changes.state, pipeline));
   },
   groupClosed(changes, id) {
     // The jobs can no longer be played, so the controller must compute another status.

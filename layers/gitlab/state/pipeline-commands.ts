@@ -67,6 +67,7 @@ import {
   findPipeline,
   linkToStarter,
   NOT_STARTED,
+  playedPipeline,
   putPipeline,
   refuseDisconnected,
   refuseReopening,
@@ -313,8 +314,10 @@ export const resumePipeline = defineLogCommand({
         index: now.index,
       });
     if (ifEnded === 'reopen') reopenPipeline(changes, id, owner);
+    else if (known !== undefined && decisions !== undefined)
+      putPipeline(changes, { ...playedPipeline(state, known), owner });
     else if (known !== undefined) {
-      const keepsOwner = decisions === undefined && needsNoNewOwner(state, known, now.at);
+      const keepsOwner = needsNoNewOwner(state, known, now.at);
       putPipeline(changes, { ...(runs ? wokenPipeline(known) : known), owner: keepsOwner ? known.owner : owner });
     }
     return DONE;

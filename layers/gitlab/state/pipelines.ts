@@ -111,7 +111,12 @@ export function reopenPipeline(changes: ChangeSet, id: GroupId, owner: Principal
   const found = findPipeline(changes.state, id);
   if (isRefusal(found)) return;
   changes.putGroup(reopenGroup(found.group, changes.now));
-  putPipeline(changes, { ...wokenPipeline(found.pipeline), owner });
+  putPipeline(changes, { ...playedPipeline(changes.state, found.pipeline), owner });
+}
+
+/** Returns a pipeline as it is after a user has played or retried one of its jobs. */
+export function playedPipeline(state: ClusterState, pipeline: Pipeline): Pipeline {
+  return { ...wokenPipeline(pipeline), ...(clusterHas(state, 'repositories') && { wasPlayed: true }) };
 }
 
 /**

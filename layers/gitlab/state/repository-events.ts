@@ -6,6 +6,7 @@ import { type ChangeSet, type ClusterState, isLive } from '../../../src/state/in
 import { cancelWithChildren } from '../../../src/state/layer.ts';
 import { headKey, parseRef, type RepositoryHead } from '../rules/forges/repository.ts';
 import {
+  awaitsPipeline,
   commitKey,
   type EventStage,
   hasStatus,
@@ -20,34 +21,26 @@ import { GitlabTables } from './tables.ts';
 export function putEvent(changes: ChangeSet, event: Omit<RepositoryEvent, 'index' | 'isReported'>): void {
   const { repositoryEvents, repositoryHeads } = changes.state.of(GitlabTables);
   changes.put(repositoryEvents, event.id, { ...event, isReported: !hasStatus(event), index: changes.now.index });
-  const head = repositoryHeads.get(headKey({ ...event, ref: event.ref ?? '' }));
-  if (head?.event === event.id) noteUntestedChanges(changes, head, event);
   if (!isPast(event)) return;
   const past = repositoryEvents.by.past.of(event.repository);
   if (past.size <= LIMITS.repositoryEvents) return;
   // The oldest event without a pipeline gives way. One whose status is not yet posted does so only as a last resort, and
-  // so does the last one of a ref if it would have to run again: for an open pull request, or after a new connection.
+  // so does one that would have to run again: the last one of an open pull request, or one that a new connection repeats.
   const isOverfull = past.size > LIMITS.repositoryUnreported;
   const isStillNeeded = ({ id, repository, ref, stage }: RepositoryEvent): boolean =>
     ref !== null &&
-    (parseRef(ref).kind === 'pullRequest' || (stage.kind === 'failed' && stage.reason === OWNER_ENDED)) &&
-    repositoryHeads.get(headKey({ repository, ref }))?.event === id;
+    (parseRef(ref).kind === 'pullRequest'
+      ? repositoryHeads.get(headKey({ repository, ref }))?.event === id
+      : stage.kind === 'failed' && stage.reason === OWNER_ENDED);
   const oldest = past
     .from()
     .find((one) => one.id !== event.id && (isOverfull || (one.isReported && !isStillNeeded(one))));
   if (oldest !== undefined) removeEvent(changes, oldest);
 }
 
-/** Keeps `untestedSince` of a head up to date with its event. */
-function noteUntestedChanges(
-  changes: ChangeSet,
-  { untestedSince, ...head }: RepositoryHead,
-  { stage, before }: Pick<RepositoryEvent, 'stage' | 'before'>,
-): void {
-  const { repositoryHeads } = changes.state.of(GitlabTables);
-  if (stage.kind === 'failed' || stage.kind === 'superseded')
-    changes.put(repositoryHeads, headKey(head), { ...head, untestedSince: before ?? null });
-  else if (stage.kind === 'started' && untestedSince !== undefined) changes.put(repositoryHeads, headKey(head), head);
+/** Returns the events of the forge for a ref, in the order of their `sequence`. */
+export function eventsOfRef(state: ClusterState, ref: Pick<RepositoryHead, 'repository' | 'ref'>): RepositoryEvent[] {
+  return state.of(GitlabTables).repositoryEvents.by.ref.of(headKey(ref)).from().toArray();
 }
 
 /** The ref's head forgets the event too. Otherwise, a pull request would take its branch for tested. */
@@ -146,7 +139,7 @@ export function findEvent(state: ClusterState, id: string): RepositoryEvent | Re
 
 /** Ends an event that still waits for its pipeline, and cancels its job. Any other event stays as it is. */
 export function abandonEvent(changes: ChangeSet, event: RepositoryEvent | undefined, reason: string): void {
-  if (event === undefined || !hasStatus(event) || isPast(event) || event.stage.kind === 'started') return;
+  if (event === undefined || !awaitsPipeline(event)) return;
   const stage: EventStage = { kind: 'superseded', reason };
   putEvent(changes, { ...event, stage });
   if (event.job !== undefined) cancelWithChildren(changes, event.job, 'a later change of its repository');

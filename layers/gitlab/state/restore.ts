@@ -3,8 +3,6 @@ import type { GroupId } from '../../../src/base/ids.ts';
 import { type LostContent } from '../../../src/content/cas/lost-content.ts';
 import { cancelWithChildren, recordsWithLostContent } from '../../../src/state/layer.ts';
 import type { ChangeSet, RestoreReport } from '../../../src/state/index.ts';
-import { parseRef } from '../rules/forges/repository.ts';
-import { isOfForge } from '../rules/forges/repository-event.ts';
 import { isFinished } from '../rules/pipelines/pipeline.ts';
 import { forgetGitlabJob } from './connection-commands.ts';
 import { putPipeline } from './pipelines.ts';
@@ -51,12 +49,11 @@ function cancelEventPipelines(changes: ChangeSet): void {
   }
 }
 
-/** Ends the events that would become such pipelines. The leader still asks the forge about those of branches. */
+/** Ends the events that would become such pipelines. The comparison of refs then finds where the branches are. */
 function failOutdatedEvents(changes: ChangeSet): void {
   const reason = 'a backup was restored, and it may have run since';
   for (const event of changes.state.of(GitlabTables).repositoryEvents.values().toArray()) {
-    const mayBeOld = !isOfForge(event) || parseRef(event.ref ?? '').kind === 'tag';
-    if (event.stage.kind !== 'preparing' && !(event.stage.kind === 'received' && mayBeOld)) continue;
+    if (event.stage.kind !== 'preparing' && event.stage.kind !== 'received') continue;
     putEvent(changes, { ...event, stage: { kind: 'failed', reason } });
     if (event.job !== undefined) cancelWithChildren(changes, event.job, 'the restore of a backup');
   }

@@ -4,8 +4,8 @@ import { holderOf } from '../../../src/base/shares.ts';
 import { compareText } from '../../../src/base/text.ts';
 import { SINGLE_TERM } from '../../../src/state/index.ts';
 import { hashPrefixTerm, LIST_INDEXES, type IndexRules, Table } from '../../../src/state/layer.ts';
-import type { Repository, RepositoryHead } from '../rules/forges/repository.ts';
-import { commitKey, hasStatus, isPast, type RepositoryEvent } from '../rules/forges/repository-event.ts';
+import { headKey, type Repository, type RepositoryHead } from '../rules/forges/repository.ts';
+import { commitKey, hasStatus, isOfForge, isPast, type RepositoryEvent } from '../rules/forges/repository-event.ts';
 import type { Alert, NotifyTarget } from '../rules/pipelines/alert.ts';
 import type { Deployment } from '../rules/pipelines/deployment.ts';
 import { type PipelineSettings, sizeOfSettings } from '../rules/pipelines/pipeline-settings.ts';
@@ -58,6 +58,11 @@ const EVENT_INDEXES = {
   preparing: eventsWhere(({ stage }) => stage.kind === 'preparing'),
   past: eventsWhere(isPast),
   unreported: eventsWhere(({ isReported }) => !isReported),
+  /** The events of the forge for a ref. */
+  ref: {
+    termOf: (event) => (isOfForge(event) && event.ref !== null ? headKey({ ...event, ref: event.ref }) : null),
+    compare: BY_ACCEPTANCE,
+  },
   /** The events that count for the statuses of a commit. */
   commit: { termOf: (event) => (hasStatus(event) ? commitKey(event) : null), compare: BY_ACCEPTANCE },
 } satisfies IndexRules<RepositoryEvent>;

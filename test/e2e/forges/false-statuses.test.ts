@@ -930,17 +930,39 @@ describe(
       await waitUntil('the failure', hasFailed, { timeoutMs: 120_000 });
     });
 
-    it('has the changes of the pushes that it has replaced', async () => {
-      const check = { script: 'git diff --name-only $CI_COMMIT_BEFORE_SHA | grep first' };
-      const repo = await connectNew(cluster(), gitea, 'joined', { check }, ['--constraint', 'os == linuxx']);
-      const isPreparing = (commit: string) => async () =>
-        (await repo.events()).find((event) => event.commit === commit && event.state === 'preparing') ?? null;
-      await waitUntil('the first event', isPreparing(repo.push('main', { first: '' })));
-      const commit = repo.push('main', { second: '' });
-      await waitUntil('the second event', isPreparing(commit));
+    it('has the jobs of its own push, although later ones have come before its pipeline', async () => {
+      const test = { script: 'false', except: { changes: ['docs'] } };
+      const child = { trigger: { include: 'child.yml', strategy: 'depend' } };
+      const config = { workflow: { auto_cancel: { on_new_commit: 'none' } }, child };
+      const repo = await connectNew(cluster(), gitea, 'quick', config, ['--constraint', 'os == linuxx']);
+      const commits = [
+        repo.push('main', { 'child.yml': JSON.stringify({ lint: CHECK, test }), docs: '1' }),
+        repo.push('main', { source: '1' }),
+        repo.push('main', { docs: '2' }),
+      ];
+      await waitUntil(
+        'the last event',
+        async () =>
+          (await repo.events()).find(({ commit, state }) => commit === commits[2] && state === 'preparing') ?? null,
+      );
       const args = ['repo', 'connect', `${gitea.url}/${repo.name}`, '--constraint', 'os == linux', '--json'];
-      await repo.quorate(args, `${await gitea.createToken('joiner')}\n`);
+      await repo.quorate(args, `${await gitea.createToken('corrected')}\n`);
+      expect(await Array.fromAsync(commits, (commit) => repo.verdictOf(commit))).toEqual([
+        'success',
+        'failure',
+        'success',
+      ]);
+    });
+
+    it('is new if its branch returns right after its deletion', async () => {
+      const test = { script: 'false', rules: [{ changes: ['result'] }] };
+      const repo = await connectNew(cluster(), gitea, 'returned', { lint: CHECK, test });
+      await repo.verdictOf(repo.push('work', { first: '' }));
+      const commit = repo.push('work', { second: '' });
       expect(await repo.verdictOf(commit)).toBe('success');
+      repo.copy.git('push', 'origin', ':work');
+      repo.copy.git('push', 'origin', 'HEAD:refs/heads/work');
+      expect(await repo.verdictOf(commit, 'quorate / test (push)')).toBe('failure');
     });
 
     it('gives a job that is played later the present variables of its project', async () => {

@@ -72,13 +72,7 @@ export function gitVariablesFor(
  */
 export async function updateMirror(
   folder: string,
-  {
-    url,
-    commit,
-    readable,
-    predefined,
-    pushedFrom,
-  }: Pick<Preparation, 'url' | 'commit' | 'readable' | 'predefined' | 'pushedFrom'>,
+  { url, commit, readable, predefined }: Pick<Preparation, 'url' | 'commit' | 'readable' | 'predefined'>,
 ): Promise<readonly string[]> {
   await mkdir(folder, { recursive: true });
   // Only one job uses a mirror at a time, so any lock is that of a job that was killed.
@@ -100,8 +94,8 @@ export async function updateMirror(
     });
   }
   // After a force push, no ref leads to the commit before it.
-  for (const before of [predefined['CI_COMMIT_BEFORE_SHA'] ?? '', pushedFrom ?? '']) {
-    if (/^0*$/.test(before)) continue;
+  const before = predefined['CI_COMMIT_BEFORE_SHA'] ?? '';
+  if (!/^0*$/.test(before)) {
     // If the forge no longer has that commit, planning warns of the missing base.
     await fetchCommit(folder, before).catch((error: unknown) => {
       if (!commitIsRefused(error)) throw new ForgeUnreachable(errorMessage(error));

@@ -32,8 +32,6 @@ export interface Preparation extends Pick<Repository, 'project' | 'url' | 'clust
   /** The predefined variables that describe the event. */
   readonly predefined: VariableValues;
   readonly variables: VariableValues;
-  /** Where the push itself has begun, if `CI_COMMIT_BEFORE_SHA` includes earlier ones. */
-  readonly pushedFrom?: string;
   /** The URLs of the repositories that the job can fetch through the cluster. */
   readonly readable: readonly string[];
 }

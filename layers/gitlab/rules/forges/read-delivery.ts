@@ -3,16 +3,19 @@ import { parseJsonOrNull } from '../../../../src/base/parse-json.ts';
 import { shorten } from '../../../../src/base/text.ts';
 import { COMMIT_ID, FULL_REF, refOfPullRequest } from './repository.ts';
 
-/** What a webhook's request says. It only names a ref to look at, and nothing else of it is believed. */
+/** What a webhook's request says. The forge is still asked where the ref is, and whether it is protected. */
 export interface WebhookDelivery {
   readonly ref: string | null;
   /** The commit to which the ref has moved, or null if the delivery does not say. */
   readonly commit: string | null;
   /** The commit from which a push has moved the ref. */
   readonly pushedFrom?: string;
+  readonly isDeletion?: true;
   /** Why the delivery starts nothing. */
   readonly ignored?: string;
 }
+
+const NO_COMMIT = /^0+$/;
 
 const payloadSchema = z.object({
   repository: z.object({ full_name: z.string() }).nullish(),
@@ -48,19 +51,29 @@ export function readDelivery(kind: string, body: string, repository: string): We
   const { ref, before, after, action, pull_request: request } = payload;
   const named = payload.repository?.full_name ?? 'no repository';
   if (named.toLowerCase() !== repository.toLowerCase()) return ignore(`it is about ${named}`);
-  // For an annotated tag, `after` is not a commit.
-  if (kind === 'push' && ref?.startsWith('refs/tags/')) return deliveryOf(ref, null);
-  if (kind === 'push' && ref)
-    return { ...deliveryOf(ref, after), ...(before && COMMIT_ID.test(before) && { pushedFrom: before }) };
-  if (kind === 'delete' && ref) return deliveryOf(`refs/${payload.ref_type === 'tag' ? 'tags' : 'heads'}/${ref}`, null);
+  if (kind === 'push' && ref) return deliveryOfPush(ref, before ?? '', after ?? '');
+  if (kind === 'delete' && ref) return deletionOf(`refs/${payload.ref_type === 'tag' ? 'tags' : 'heads'}/${ref}`);
   if (kind !== 'pull_request' || !request) return ignore(`the event ${kind} starts no pipeline`);
   if (!ACTIONS.includes(action ?? '')) return ignore(`the action ${action} of a pull request starts no pipeline`);
   return deliveryOf(refOfPullRequest(request.number), action === 'closed' ? null : request.head.sha);
 }
 
+function deliveryOfPush(ref: string, before: string, after: string): WebhookDelivery {
+  if (NO_COMMIT.test(after)) return deletionOf(ref);
+  // For an annotated tag, neither `before` nor `after` is a commit.
+  const isTag = ref.startsWith('refs/tags/');
+  // A test of the webhook names the same commit twice.
+  const namesStart = COMMIT_ID.test(before) && (isTag ? NO_COMMIT.test(before) : before !== after);
+  return { ...deliveryOf(ref, isTag ? null : after), ...(namesStart && { pushedFrom: before }) };
+}
+
+function deletionOf(ref: string): WebhookDelivery {
+  return { ...deliveryOf(ref, null), isDeletion: true };
+}
+
 function deliveryOf(ref: string, commit: string | null | undefined): WebhookDelivery {
   if (!FULL_REF.test(ref) || !ref.isWellFormed()) return ignore(`${ref} is no branch or tag, or its name is too long`);
-  return { ref, commit: commit && COMMIT_ID.test(commit) && !/^0+$/.test(commit) ? commit : null };
+  return { ref, commit: commit && COMMIT_ID.test(commit) && !NO_COMMIT.test(commit) ? commit : null };
 }
 
 function ignore(reason: string): WebhookDelivery {

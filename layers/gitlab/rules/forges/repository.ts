@@ -80,11 +80,8 @@ export interface RepositoryHead extends RefPosition {
   readonly isDoubted?: true;
   /** Where a doubted ref was before, unless it has appeared. */
   readonly movedFrom?: string;
-  /**
-   * The commit since which the ref's changes are untested, or null if all are. It is set when the head's event
-   * takes over the changes of an earlier push or ends without a result, and stays until a pipeline starts.
-   */
-  readonly untestedSince?: string | null;
+  /** Set if the ref was back before the cluster could confirm its deletion. The delivery of its return counts as new. */
+  readonly wasDeleted?: true;
 }
 
 export type ParsedRef =

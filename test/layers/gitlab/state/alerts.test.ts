@@ -19,16 +19,19 @@ it('a schedule whose token has expired is reported as failed', () => {
 });
 
 it.each([
-  ['a test', 0, 'failed', ['failed', 'recovered']],
-  ['a test in a cancelled pipeline', 1, 'canceled', ['failed', 'recovered']],
-  ['a job that was played', 1, 'failed', ['failed']],
-] as const)('a pipeline that waits for its deployment follows the failure of %s', (_, epoch, status, expected) => {
+  ['a test', false, 'failed', ['failed', 'recovered']],
+  ['a test in a cancelled pipeline', false, 'canceled', ['failed', 'recovered']],
+  ['a job that was played', true, 'failed', ['failed']],
+  ['a played job in a cancelled pipeline', true, 'canceled', ['failed']],
+] as const)('a pipeline that waits for its deployment follows the failure of %s', (_, isPlayed, status, expected) => {
   const replica = TestReplica.founded();
   replica.system({ kind: 'raiseLevel', level: 6 });
   const notify = { sealed: 'x', host: 'chat.example', clusterUrl: 'https://ci.example' };
   replica.local({ kind: 'setPipelineSettings', project: 'default', set: [], remove: [], notify }, createPipeline(1));
-  const { pipelines, alerts } = replica.state.of(GitlabTables);
-  pipelines.set(pipelineOf(replica, 1).id, { ...pipelineOf(replica, 1), epoch });
+  const { alerts } = replica.state.of(GitlabTables);
+  const { id } = pipelineOf(replica, 1);
+  if (isPlayed) replica.local({ kind: 'resumePipeline', id, ifEnded: 'keep', decisions: { from: null, to: 'played' } });
+  if (status === 'canceled') replica.local({ kind: 'cancelPipeline', id });
   replica.system(notePipeline(replica, 1, { status, counts: { failed: 1 } }));
   replica.at += 1000;
   replica.local(createPipeline(2));

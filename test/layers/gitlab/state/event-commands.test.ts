@@ -44,60 +44,6 @@ it.each([
   expect(repositoryEvents.get('push')?.stage.kind).toBe(expected);
 });
 
-it('remembers the changes of a failed push after its event is gone', () => {
-  const { replica, repositoryEvents, repositoryHeads } = connected();
-  const ref = 'refs/heads/main';
-  const advance = (event: string, step: object) => {
-    const previous = repositoryHeads.get(`app ${ref}`)?.event ?? null;
-    const command = {
-      kind: 'advanceRepositoryEvent',
-      event,
-      index: repositoryEvents.get(event)!.index,
-      previous,
-      step,
-    };
-    expect(replica.system(command as never)).toMatchObject([{ ok: true }]);
-  };
-  const push = (event: string, number: number) => {
-    replica.system({ ...REPOSITORY_COMMANDS.receiveRepositoryEvent, event, ref });
-    advance(event, { kind: 'awaitApproval', position: { commit: commitId(number) }, isDoubted: false });
-  };
-  const heads = [{ ref, commit: commitId(1) }];
-  replica.system({ ...REPOSITORY_COMMANDS.noteRepositoryRefs, heads });
-  push('failing', 2);
-  advance('failing', { kind: 'end', stage: { kind: 'failed', reason: 'timeout' }, isRefGone: false });
-  repositoryEvents.delete('failing');
-  push('next', 3);
-  expect(repositoryEvents.get('next')?.before).toBe(commitId(1));
-});
-
-it.each([
-  ['that it has replaced', 'awaits', 1],
-  ['whose delivery was lost', 'is lost', 1],
-  ['of no other push', 'has no jobs', 3],
-])('lets a push without jobs pass on the changes %s', (_, earlier, expected) => {
-  const { replica, repositoryEvents, repositoryHeads } = connected();
-  const ref = 'refs/heads/main';
-  const advance = (event: string, step: object) => {
-    const previous = repositoryHeads.get(`app ${ref}`)?.event ?? null;
-    const { index } = repositoryEvents.get(event)!;
-    const command = { kind: 'advanceRepositoryEvent', event, index, previous, step } as never;
-    expect(replica.system(command)).toMatchObject([{ ok: true }]);
-  };
-  const push = (event: string, number: number) => {
-    replica.system({ ...REPOSITORY_COMMANDS.receiveRepositoryEvent, event, ref, pushedFrom: commitId(number - 1) });
-    advance(event, { kind: 'awaitApproval', position: { commit: commitId(number) }, isDoubted: false });
-  };
-  const noJobs = { kind: 'end', stage: { kind: 'noJobs', reason: '[skip ci]' }, isRefGone: false };
-  replica.system({ ...REPOSITORY_COMMANDS.noteRepositoryRefs, heads: [{ ref, commit: commitId(1) }] });
-  if (earlier !== 'is lost') push('earlier', 2);
-  if (earlier === 'has no jobs') advance('earlier', noJobs);
-  push('skipped', 3);
-  advance('skipped', noJobs);
-  push('next', 4);
-  expect(repositoryEvents.get('next')?.before).toBe(commitId(expected));
-});
-
 it('orders the events of a commit by their acceptance', () => {
   const { replica, repositoryEvents, repositoryHeads } = connected();
   for (const event of ['first', 'second']) replica.system({ ...REPOSITORY_COMMANDS.receiveRepositoryEvent, event });

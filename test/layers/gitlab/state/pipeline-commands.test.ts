@@ -510,10 +510,5 @@ it('a restore ends the events that could deploy an old commit', () => {
   }));
   for (const event of events) repositoryEvents.set(event.id, event as never);
   detach(new ChangeSet(replica.state, { at: 0, index: replica.index }), 'continue');
-  expect(events.map(({ id }) => repositoryEvents.get(id)?.stage.kind)).toEqual([
-    'received',
-    'failed',
-    'failed',
-    'failed',
-  ]);
+  expect(events.map(({ id }) => repositoryEvents.get(id)?.stage.kind)).toEqual(events.map(() => 'failed'));
 });

@@ -22,7 +22,10 @@ it('starts nothing for a repeated, late or invented delivery', () => {
 });
 
 it('leaves a branch that is back after its deletion to the delivery of its new push', () => {
-  expect(judge(3, {}, { commit: null })).toMatchObject({ stage: { kind: 'ignored' }, isRefGone: false });
+  expect(judge(3, {}, { commit: null, isDeletion: true })).toMatchObject({
+    stage: { kind: 'ignored' },
+    isRefGone: false,
+  });
   expect(judge(3, {}, { commit: null, cause: 'poll' })).toMatchObject({ kind: 'accept' });
 });
 

@@ -1,0 +1,96 @@
+import { parseRef, type RepositoryHead } from './repository.ts';
+import { type EventWithRef, isOfForge, type RepositoryEvent } from './repository-event.ts';
+
+// `rules:changes` selects jobs by the changes of one push. Two pushes that are taken for one get other jobs, and so does
+// a push that replaces another. So each push to a branch gets its own pipeline, as in GitLab, even if the branch has
+// moved on before the cluster learns of it. The branch's head follows the pushes one by one:
+//
+// - A push counts from the head. An event that does not begin there waits a while for the missing deliveries.
+// - An inferred push says only that the branch has been at a commit. It comes from the comparison of refs, from a pull
+//   request, or from a delivery that has waited in vain. So pushes whose deliveries are lost in a row count as one.
+// - `overtaken-push.ts` keeps a repeated or late delivery from starting an old commit.
+// - The jobs that prepare the pipelines of a branch depend on each other, so the pipelines begin in the same order.
+
+type Head = Pick<RepositoryHead, 'commit' | 'wasDeleted'>;
+
+/** Returns what git and GitLab write for the commit before a ref's first push. */
+export function noCommitLike(commit: string): string {
+  return '0'.repeat(commit.length);
+}
+
+export function isBranchEvent(event: Pick<EventWithRef, 'cause' | 'ref'>): boolean {
+  return isOfForge(event) && parseRef(event.ref).kind === 'branch';
+}
+
+/** Returns whether the event delivers the push that has created its ref. */
+export function isCreation({ pushedFrom }: Pick<RepositoryEvent, 'pushedFrom'>): boolean {
+  return pushedFrom !== undefined && pushedFrom === noCommitLike(pushedFrom);
+}
+
+/** Returns whether the event delivers a push that has found its ref where the cluster knows it. */
+export function beginsAtHead(event: Pick<RepositoryEvent, 'pushedFrom'>, head: Head | undefined): boolean {
+  if (isCreation(event)) return head === undefined || head.wasDeleted === true;
+  return head !== undefined && event.pushedFrom === head.commit;
+}
+
+/**
+ * Returns the event of a branch whose turn it is, or undefined while all of them wait.
+ * @param received the received events of the branch, the oldest first
+ * @param hasWaited whether an event has waited long enough for missing deliveries. The first call begins its wait
+ */
+export function nextOfBranch(
+  received: readonly EventWithRef[],
+  head: Head | undefined,
+  hasWaited: (inferred: EventWithRef) => boolean,
+): EventWithRef | undefined {
+  const fresh = received.filter(({ restartedBy }) => restartedBy === undefined);
+  const needsNoWait = (event: EventWithRef): boolean =>
+    event.commit === null || event.commit === head?.commit || beginsAtHead(event, head);
+  const deliveries = fresh.filter(({ pushedFrom }) => pushedFrom !== undefined);
+  const inferred = fresh.filter(({ pushedFrom }) => pushedFrom === undefined);
+  const overdue = fresh.filter(hasWaited).find((event) => deliveries.length === 0 || deliveries.includes(event));
+  const next = fresh.find(needsNoWait) ?? (overdue && firstOfChain(overdue, [...deliveries, ...inferred]));
+  // New events come first, so that their commits become pending while the restarted ones wait for room.
+  const restarted = received.filter(({ restartedBy }) => restartedBy !== undefined);
+  return next ?? restarted.toSorted((a, b) => a.sequence - b.sequence)[0];
+}
+
+/** Follows the events back, each to one that ends where it begins. */
+function firstOfChain(last: EventWithRef, events: readonly EventWithRef[]): EventWithRef {
+  const chain = new Set([last]);
+  let first = last;
+  for (first of chain) {
+    const { pushedFrom } = first;
+    chain.add(events.find(({ commit }) => commit === pushedFrom) ?? first);
+  }
+  return first;
+}
+
+/**
+ * Returns a commit, and all to which the deliveries say that its branch has gone from there.
+ * @param received the received events of the branch
+ */
+export function deliveredSuccessors(commit: string, received: Iterable<RepositoryEvent>): ReadonlySet<string> {
+  const byStart = Map.groupBy(received, ({ pushedFrom }) => pushedFrom);
+  const found = new Set([commit]);
+  for (const from of found) for (const push of byStart.get(from) ?? []) found.add(push.commit ?? from);
+  return found;
+}
+
+/**
+ * Returns the commit from which the push of a branch or tag counts, which is its `CI_COMMIT_BEFORE_SHA`.
+ * @param previous the event of the ref's head
+ */
+export function baseOfPush(
+  event: Pick<RepositoryEvent, 'before' | 'pushedFrom'>,
+  commit: string,
+  head: Pick<RepositoryHead, 'commit' | 'isDoubted'> | undefined,
+  previous: Pick<RepositoryEvent, 'before' | 'stage'> | undefined,
+): string {
+  if (event.before !== undefined) return event.before;
+  if (head === undefined || isCreation(event)) return noCommitLike(commit);
+  // A push that still waits for approval gets no pipeline once another one follows it.
+  const replacesDoubted = head.isDoubted && previous?.stage.kind === 'needsApproval';
+  const base = replacesDoubted ? previous.before : head.commit;
+  return base === undefined || base === commit ? noCommitLike(commit) : base;
+}

@@ -1,0 +1,199 @@
+import { describe, expect, it } from 'vitest';
+import { EventIntake } from '../../../../layers/gitlab/forges/event-intake.ts';
+import { FORGE_TIMES } from '../../../../layers/gitlab/forges/forge-context.ts';
+import { readDelivery } from '../../../../layers/gitlab/rules/forges/read-delivery.ts';
+import { eventsOfRef } from '../../../../layers/gitlab/state/repository-events.ts';
+import { GitlabTables } from '../../../../layers/gitlab/state/tables.ts';
+import { ROLES } from '../../../../src/access/grants.ts';
+import type { Command } from '../../../../src/state/proposal.ts';
+import { seeded } from '../../../raft/support/seeded.ts';
+import { bearer, createToken, setProject, submit, TestReplica } from '../../../src/builders.ts';
+import { commitId, connectRepository, REPOSITORY_COMMANDS } from '../../../src/repository-builders.ts';
+import { randomRuns, SEED } from '../../../support/random-runs.ts';
+
+/** The commits before and after a push, by their numbers. 0 stands for no commit. */
+type Push = readonly [before: number, after: number];
+
+/** A leader with a clock, and a forge with one ref at the commit 1. No job that prepares a pipeline ever runs. */
+function leader({ ref = 'refs/heads/main', isProtected = false } = {}) {
+  const replica = TestReplica.founded();
+  replica.system({ kind: 'raiseLevel', level: 6 });
+  replica.local(connectRepository('app'));
+  replica.system({ ...REPOSITORY_COMMANDS.noteRepositoryRefs, heads: [{ ref, commit: commitId(1) }] });
+  const parents = new Map<number, number>([[1, 0]]);
+  const numberOf = (commit: string) => Number.parseInt(commit, 16);
+  const contains = (commit: number, earlier: number): boolean =>
+    commit === earlier || (commit !== 0 && contains(parents.get(commit)!, earlier));
+  let current = 1;
+  let now = 0;
+  let deliveries = 0;
+  const forge = {
+    listRefs: async () => ({ commits: new Map(current === 0 ? [] : [[ref, commitId(current)]]), defaultBranch: null }),
+    isProtected: async () => isProtected,
+    openPullRequests: async () => [],
+    contains: async (commit: string, earlier: string) => contains(numberOf(commit), numberOf(earlier)),
+  };
+  const context = {
+    replica: { state: replica.state, propose: async (_: unknown, commands: Command[]) => replica.system(...commands) },
+    monotonicNow: () => now,
+    forges: { clientOf: () => forge, noteProblem: async () => undefined },
+  };
+  const intake = new EventIntake(context as never, 'app');
+  const events = () => eventsOfRef(replica.state, { repository: 'app', ref });
+  const moveTo = (commit: number): Push => {
+    const before = current;
+    current = commit;
+    return [before, commit];
+  };
+  return {
+    replica,
+    events,
+    moveTo,
+    /** Pushes a new commit. With `amend`, it replaces the last one. */
+    push(mode: 'add' | 'amend' = 'add') {
+      parents.set(parents.size + 1, mode === 'add' ? current : parents.get(current)!);
+      return moveTo(parents.size);
+    },
+    deliver(...pushes: readonly Push[]) {
+      for (const [before, after] of pushes) {
+        const body = { repository: { full_name: 'team/app' }, ref, before: commitId(before), after: commitId(after) };
+        const delivery = readDelivery('push', JSON.stringify(body), 'team/app');
+        deliveries += 1;
+        replica.at += 1;
+        replica.system({ ...REPOSITORY_COMMANDS.receiveRepositoryEvent, event: `delivery${deliveries}`, ...delivery });
+      }
+    },
+    async work(seconds = 1) {
+      for (let second = 0; second < seconds; second += 1) {
+        await intake.work(new AbortController().signal);
+        now += 1000;
+        replica.at += 1000;
+      }
+    },
+    /** The pushes whose pipelines are being prepared, as their jobs learn of them. */
+    prepared: () =>
+      events()
+        .filter(({ stage }) => stage.kind === 'preparing')
+        .map(({ job }): Push => {
+          const { commit, predefined } = JSON.parse(replica.state.jobs.get(job!)!.spec.stdin!);
+          return [numberOf(predefined.CI_COMMIT_BEFORE_SHA), numberOf(commit)];
+        }),
+  };
+}
+
+const UNTIL_COMPARED = (FORGE_TIMES.pollMs + 2 * FORGE_TIMES.deliveryMs) / 1000;
+
+describe.each([false, true])('a branch with the protection %s', (isProtected) => {
+  it('gives each push its own pipeline, however its deliveries are delayed, reordered and repeated', async () => {
+    for (let seed = SEED; seed < SEED + randomRuns(15); seed += 1) {
+      const random = seeded(seed);
+      const branch = leader({ isProtected });
+      const pushes: Push[] = [];
+      const due = new Map<number, Push[]>();
+      for (let second = 0; second < 90; second += 1) {
+        while (second < 70 && random() < 0.4) {
+          const push = branch.push(random() < 0.2 && !isProtected ? 'amend' : 'add');
+          pushes.push(push);
+          due.getOrInsert(second + Math.floor(random() * 5), []).push(push);
+          if (random() < 0.3) due.getOrInsert(second + Math.floor(random() * 20), []).push(push);
+        }
+        branch.deliver(...(due.get(second) ?? []));
+        await branch.work();
+      }
+      await branch.work(UNTIL_COMPARED);
+      branch.deliver(...pushes);
+      await branch.work(UNTIL_COMPARED);
+      expect(branch.prepared(), `seed ${seed}`).toEqual(pushes);
+    }
+  });
+
+  it('takes only the pushes for one whose deliveries are lost in a row', async () => {
+    const branch = leader({ isProtected });
+    const pushes = Array.from({ length: 8 }, () => branch.push());
+    branch.deliver(pushes[1]!, pushes[4]!, pushes[5]!);
+    await branch.work(UNTIL_COMPARED);
+    const expected = [1, 2, 3, 5, 6, 7, 9];
+    expect(branch.prepared()).toEqual(expected.slice(1).map((after, at) => [expected[at], after]));
+  });
+
+  it.each(['the same', 'another'])('is new if it returns at %s commit right after its deletion', async (which) => {
+    const branch = leader({ isProtected });
+    const pushes = [branch.push(), branch.moveTo(0), which === 'the same' ? branch.moveTo(2) : branch.push()];
+    branch.deliver(...pushes, pushes[2]!);
+    await branch.work(UNTIL_COMPARED);
+    expect(branch.prepared().at(-1)).toEqual(pushes[2]);
+    expect(branch.prepared().filter(([before]) => before === 0)).toHaveLength(1);
+  });
+
+  it('runs no commit again that a force push has removed', async () => {
+    const branch = leader({ isProtected });
+    const pushes = [];
+    for (const move of [() => branch.push(), () => branch.moveTo(1)]) {
+      pushes.push(move());
+      branch.deliver(pushes.at(-1)!);
+      await branch.work();
+    }
+    branch.deliver(...pushes);
+    await branch.work(UNTIL_COMPARED);
+    expect(branch.prepared()).toEqual(pushes);
+  });
+});
+
+it('gives no protected pipeline to a commit that a force push has removed', async () => {
+  const branch = leader({ isProtected: true });
+  branch.deliver(branch.push(), branch.push('amend'));
+  await branch.work(UNTIL_COMPARED);
+  expect(branch.prepared()).toEqual([[1, 3]]);
+});
+
+it('runs a tag again that was deleted and pushed again at once', async () => {
+  const tag = leader({ ref: 'refs/tags/v1' });
+  tag.deliver([0, 1]);
+  await tag.work();
+  expect(tag.prepared()).toEqual([]);
+  tag.deliver(tag.moveTo(0), tag.moveTo(1));
+  await tag.work();
+  expect(tag.prepared()).toEqual([[0, 1]]);
+});
+
+it('prepares the pushes of a branch one after the other, also for a new owner', async () => {
+  const branch = leader();
+  const pushes = [branch.push(), branch.push(), branch.push()];
+  branch.deliver(...pushes);
+  await branch.work();
+  branch.replica.local(createToken('next', ROLES.maintainer));
+  branch.replica.propose(bearer('next'), [connectRepository('app')]);
+  pushes.push(branch.push());
+  branch.deliver(pushes[3]!);
+  await branch.work();
+  expect(branch.prepared()).toEqual(pushes);
+  const jobs = branch.events().map(({ job }) => branch.replica.state.jobs.get(job!)!);
+  const earlier = jobs.slice(0, -1).map(({ id }) => [{ job: id, on: 'finished' }]);
+  expect(jobs.map(({ spec }) => spec.dependsOn)).toEqual([undefined, ...earlier]);
+});
+
+it('keeps the pushes pending and in order while the queue is full', async () => {
+  const branch = leader();
+  branch.replica.local(setProject('default', { limits: { queued: 1 } }), submit(1));
+  const pushes = [];
+  for (let round = 0; round < 3; round += 1) {
+    pushes.push(branch.push());
+    branch.deliver(pushes.at(-1)!);
+    await branch.work(UNTIL_COMPARED);
+  }
+  const { repositoryEvents } = branch.replica.state.of(GitlabTables);
+  expect(repositoryEvents.by.unreported.of('app').size).toBe(3);
+  expect(branch.prepared()).toEqual([]);
+  branch.replica.local(setProject('default', { limits: { queued: 10 } }));
+  await branch.work(UNTIL_COMPARED);
+  expect(branch.prepared()).toEqual(pushes);
+});
+
+it('ends all waiting pushes of a deleted branch', async () => {
+  const branch = leader();
+  branch.deliver(branch.push(), branch.push());
+  await branch.work();
+  branch.deliver(branch.moveTo(0));
+  await branch.work();
+  expect(branch.events().map(({ stage }) => stage.kind)).toEqual(['superseded', 'superseded', 'ignored']);
+});
