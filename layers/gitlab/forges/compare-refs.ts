@@ -66,7 +66,8 @@ export async function compareRefs(
     ...untested,
   ]);
   // Otherwise each comparison would add an event for a ref about which the forge does not answer.
-  for (const event of repositoryEvents.by.received.of(id).from()) if (isOfForge(event)) changed.delete(event.ref ?? '');
+  for (const event of repositoryEvents.by.received.of(id).from())
+    if (isOfForge(event) && event.restartedBy === undefined) changed.delete(event.ref ?? '');
   // The event of a branch waits for deliveries, and must not take in the pushes that follow meanwhile.
   const commitOf = (ref: string): string | null =>
     (parseRef(ref).kind === 'branch' ? current.get(ref)?.commit : null) ?? null;

@@ -42,6 +42,8 @@ export class EventIntake {
   readonly #failing = new Map<string, Pause>();
   /** Until when each event of a branch waits for missing deliveries. */
   readonly #waitsUntil = new Map<string, number>();
+  /** The manual runs that wait until the head of their branch has reached a commit. */
+  readonly #waitingRuns = new Map<string, { readonly commit: string; readonly until: number }>();
   /** When all refs are next compared with the forge. A new leader does that at once. */
   #pollAt = -Infinity;
   #pollTriedAt: number;
@@ -82,7 +84,7 @@ export class EventIntake {
           this.#pollAt = monotonicNow() + FORGE_TIMES.pollMs;
         }
         this.#pause.reset();
-        for (const ofEvents of [this.#failing, this.#waitsUntil])
+        for (const ofEvents of [this.#failing, this.#waitsUntil, this.#waitingRuns])
           for (const id of ofEvents.keys())
             if (this.#tables.repositoryEvents.get(id)?.stage.kind !== 'received') ofEvents.delete(id);
         if (this.#failing.size === 0) await forges.noteProblem(this.#id, 'reading', null);
@@ -105,16 +107,35 @@ export class EventIntake {
     if (now >= this.#pollAt && now >= this.#pollTriedAt + FORGE_TIMES.pollMs) return undefined;
     const { repositoryEvents, repositoryHeads } = this.#tables;
     const received = repositoryEvents.by.received.of(this.#id).from().filter(hasRef).toArray();
-    const hasWaited = ({ id }: EventWithRef): boolean =>
-      now >= this.#waitsUntil.getOrInsert(id, now + FORGE_TIMES.deliveryMs);
-    const ofBranches = new Set(
-      Array.from(Map.groupBy(received.filter(isBranchEvent), headKey), ([key, events]) =>
-        nextOfBranch(events, repositoryHeads.get(key), hasWaited),
+    const ofBranches = received.filter(isBranchEvent);
+    const overdue = new Set(
+      ofBranches.filter(({ id }) => now >= this.#waitsUntil.getOrInsert(id, now + FORGE_TIMES.deliveryMs)),
+    );
+    const inTurn = new Set(
+      Array.from(Map.groupBy(ofBranches, headKey), ([key, events]) =>
+        nextOfBranch(events, repositoryHeads.get(key), overdue),
       ),
     );
-    const due = received.filter((event) => !isBranchEvent(event) || ofBranches.has(event));
+    const due = received.filter((event) => (isBranchEvent(event) ? inTurn.has(event) : !this.#awaitsHead(event)));
     const [next] = Pause.inTurn(due, ({ id }) => this.#failing.get(id));
     return next !== undefined && this.#failing.get(next.id)?.isOver !== false ? next : undefined;
+  }
+
+  #awaitsHead(run: EventWithRef): boolean {
+    const wait = this.#waitingRuns.get(run.id);
+    const head = this.#tables.repositoryHeads.get(headKey(run));
+    return wait !== undefined && wait.commit !== head?.commit && this.#context.monotonicNow() < wait.until;
+  }
+
+  /** Makes a manual run wait while its branch is ahead of the head, and returns whether it does. */
+  #delayRun(run: EventWithRef, { position: { commit } }: SeenRef, head: RepositoryHead | undefined): boolean {
+    if (isOfForge(run) || parseRef(run.ref).kind !== 'branch' || head === undefined) return false;
+    const until = this.#waitingRuns.get(run.id)?.until ?? this.#context.monotonicNow() + 2 * FORGE_TIMES.deliveryMs;
+    this.#waitingRuns.set(run.id, { commit, until });
+    if (!this.#awaitsHead(run)) return false;
+    // The delivery may be lost.
+    this.#pollAt = -Infinity;
+    return true;
   }
 
   /** Returns an event whose job has ended without a pipeline. */
@@ -166,11 +187,12 @@ export class EventIntake {
     if (judgement.kind === 'infer')
       return await this.#advance(event, head?.event ?? null, { kind: 'infer', event: newId() });
     assert(seen !== null, 'an accepted ref exists');
+    if (this.#delayRun(event, seen, head)) return;
     await this.#includeSourceBranch(seen);
     const variables = { ...(await this.#openRequestsOf(repository, event, seen, signal)), ...seen.variables };
-    // The head of such an event has gone on, and `isOvertakenPush` has found no doubt about it.
-    const isBehind = isOvertaken && event.restartedBy !== undefined;
-    const isDoubted = !isBehind && (await this.#isDoubted(repository, event, seen, head, signal));
+    // An overtaken push is restarted only if it was accepted before, and no other event has doubted its head since.
+    const isTrusted = isOvertaken && event.restartedBy !== undefined;
+    const isDoubted = !isTrusted && (await this.#isDoubted(repository, event, seen, head, signal));
     const isOfPush = isOfForge(event) && parseRef(event.ref).kind !== 'pullRequest';
     const base = isOfPush ? { before: baseOfPush(event, seen.position.commit, head, previous) } : {};
     const step: EventStep =
@@ -194,7 +216,7 @@ export class EventIntake {
     const head = repositoryHeads.get(headKey({ repository: this.#id, ref }));
     if (head?.commit === commit && !lacksEvent(this.#context.replica.state, head)) return;
     const waiting = repositoryEvents.by.received.of(this.#id).from();
-    if (waiting.some((event) => event.ref === ref)) return;
+    if (waiting.some((event) => event.ref === ref && isOfForge(event) && event.restartedBy === undefined)) return;
     const command = {
       kind: 'receiveRepositoryEvent',
       id: this.#id,

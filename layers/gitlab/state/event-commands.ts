@@ -21,6 +21,7 @@ import { unreachable } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { isRefusal, type Refusal, refuse, refuseOver } from '../../../src/base/refusal.ts';
 import { shorten } from '../../../src/base/text.ts';
+import type { Timestamp } from '../../../src/base/time.ts';
 import type { Job } from '../../../src/jobs/job.ts';
 import { REF_TRUSTS } from '../../../src/jobs/ref-trust.ts';
 import {
@@ -43,7 +44,7 @@ import {
   submit,
   submitAs,
 } from '../../../src/state/layer.ts';
-import { isBranchEvent } from '../rules/forges/branch-pushes.ts';
+import { isBranchEvent, noCommitLike } from '../rules/forges/branch-pushes.ts';
 import {
   COMMIT_ID,
   FULL_REF,
@@ -54,7 +55,6 @@ import {
   type RepositoryHead,
 } from '../rules/forges/repository.ts';
 import {
-  awaitsPipeline,
   EVENT_ENDS,
   type EventWithRef,
   hasStatus,
@@ -68,7 +68,6 @@ import { GitlabTables } from './tables.ts';
 import {
   abandonEvent,
   checkStatusesAgain,
-  eventsOfRef,
   findEvent,
   isSourceOfRequest,
   pipelinesOfProtectedRefs,
@@ -80,6 +79,9 @@ import { OWNER_ENDED } from './repository-problem.ts';
 import { findRepository, POSITION_FIELDS, projectsOfRepository, refuseMoreRefs } from './repository-commands.ts';
 
 // These commands move events through their stages. rules/forges/repository-event.ts has an overview.
+
+/** How long after the comparison of refs has found a change its deliveries are still expected. */
+const LATE_DELIVERY_MS = 60_000;
 
 type NewEvent = Pick<
   RepositoryEvent,
@@ -223,6 +225,10 @@ export const retryRepositoryEvent = defineLogCommand({
     const event = findEvent(changes.state, id);
     if (isRefusal(event)) return event;
     if (event.stage.kind !== 'failed') return refuseStage(event, 'has not failed');
+    const head = changes.state.of(GitlabTables).repositoryHeads.get(headKey({ ...event, ref: event.ref ?? '' }));
+    // The pipeline of an old push could deploy after those of later ones.
+    if (wasAccepted(event) && head !== undefined && head.commit !== event.commit)
+      return refuse('wrongState', `the ${describeRef(head.ref)} has moved on to ${head.commit.slice(0, 8)}`);
     putEvent(changes, { ...event, restartedBy: caller.id, stage: { kind: 'received' } });
     return DONE;
   },
@@ -282,10 +288,10 @@ export const advanceRepositoryEvent = defineLogCommand({
       case 'end':
         if (step.isRefGone && head !== undefined) {
           changes.put(repositoryHeads, headKey(head), null);
-          for (const other of eventsOfRef(state, head))
+          for (const other of repositoryEvents.by.awaitingPipeline.of(headKey(head)).from().toArray())
             if (other.id !== id) abandonEvent(changes, other, step.stage.reason);
           endApprovalOfBranch(changes, head);
-        } else if (event.isDeletion && head !== undefined)
+        } else if (event.isDeletion && head !== undefined && !hasFoundReturn(waiting, changes.now.at))
           changes.put(repositoryHeads, headKey(head), { ...head, wasDeleted: true });
         // The failure of a ref that is gone may no longer count. A delivery for a change that is already known may come
         // from a forge that was restored with older statuses.
@@ -303,6 +309,12 @@ export const advanceRepositoryEvent = defineLogCommand({
     }
   },
 });
+
+/** Returns whether the comparison of refs has just found a ref at another commit, which may be its return. */
+function hasFoundReturn(event: RepositoryEvent | undefined, now: Timestamp): boolean {
+  if (event?.cause !== 'poll' || event.before === undefined) return false;
+  return event.before !== noCommitLike(event.before) && now < event.createdAt + LATE_DELIVERY_MS;
+}
 
 /** The backlog has no limit for this, because each delivery adds at most one event. */
 function inferEarlierPush(changes: ChangeSet, later: RepositoryEvent, id: string): CommandResult {
@@ -378,8 +390,9 @@ function acceptEvent(
 
 /** Returns the events that come before this one of the forge on its ref, and still wait for their pipelines. */
 function earlierWaitingEvents(state: ClusterState, event: EventWithRef): readonly RepositoryEvent[] {
-  const isEarlier = ({ id, sequence }: RepositoryEvent): boolean => id !== event.id && sequence < event.sequence;
-  return isOfForge(event) ? eventsOfRef(state, event).filter((other) => isEarlier(other) && awaitsPipeline(other)) : [];
+  if (!isOfForge(event)) return [];
+  const waiting = state.of(GitlabTables).repositoryEvents.by.awaitingPipeline.of(headKey(event)).from();
+  return waiting.filter(({ id, sequence }) => id !== event.id && sequence < event.sequence).toArray();
 }
 
 /** Returns the events that a newly accepted one ends. Earlier pushes to a branch go on, unless too many events wait. */

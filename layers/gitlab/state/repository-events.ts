@@ -25,13 +25,12 @@ export function putEvent(changes: ChangeSet, event: Omit<RepositoryEvent, 'index
   const past = repositoryEvents.by.past.of(event.repository);
   if (past.size <= LIMITS.repositoryEvents) return;
   // The oldest event without a pipeline gives way. One whose status is not yet posted does so only as a last resort, and
-  // so does one that would have to run again: the last one of an open pull request, or one that a new connection repeats.
+  // so does the last one of a ref if it would have to run again: for an open pull request, or after a new connection.
   const isOverfull = past.size > LIMITS.repositoryUnreported;
   const isStillNeeded = ({ id, repository, ref, stage }: RepositoryEvent): boolean =>
     ref !== null &&
-    (parseRef(ref).kind === 'pullRequest'
-      ? repositoryHeads.get(headKey({ repository, ref }))?.event === id
-      : stage.kind === 'failed' && stage.reason === OWNER_ENDED);
+    (parseRef(ref).kind === 'pullRequest' || (stage.kind === 'failed' && stage.reason === OWNER_ENDED)) &&
+    repositoryHeads.get(headKey({ repository, ref }))?.event === id;
   const oldest = past
     .from()
     .find((one) => one.id !== event.id && (isOverfull || (one.isReported && !isStillNeeded(one))));

@@ -3,6 +3,7 @@ import type { GroupId } from '../../../src/base/ids.ts';
 import { type LostContent } from '../../../src/content/cas/lost-content.ts';
 import { cancelWithChildren, recordsWithLostContent } from '../../../src/state/layer.ts';
 import type { ChangeSet, RestoreReport } from '../../../src/state/index.ts';
+import { hasStatus, isOfForge } from '../rules/forges/repository-event.ts';
 import { isFinished } from '../rules/pipelines/pipeline.ts';
 import { forgetGitlabJob } from './connection-commands.ts';
 import { putPipeline } from './pipelines.ts';
@@ -54,7 +55,9 @@ function failOutdatedEvents(changes: ChangeSet): void {
   const reason = 'a backup was restored, and it may have run since';
   for (const event of changes.state.of(GitlabTables).repositoryEvents.values().toArray()) {
     if (event.stage.kind !== 'preparing' && event.stage.kind !== 'received') continue;
-    putEvent(changes, { ...event, stage: { kind: 'failed', reason } });
+    // A delivery that nobody has examined may repeat an earlier one, so it must not change the status of its commit.
+    const kind = isOfForge(event) && event.commit !== null && !hasStatus(event) ? 'ignored' : 'failed';
+    putEvent(changes, { ...event, stage: { kind, reason } });
     if (event.job !== undefined) cancelWithChildren(changes, event.job, 'the restore of a backup');
   }
 }

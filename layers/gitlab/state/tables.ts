@@ -5,7 +5,14 @@ import { compareText } from '../../../src/base/text.ts';
 import { SINGLE_TERM } from '../../../src/state/index.ts';
 import { hashPrefixTerm, LIST_INDEXES, type IndexRules, Table } from '../../../src/state/layer.ts';
 import { headKey, type Repository, type RepositoryHead } from '../rules/forges/repository.ts';
-import { commitKey, hasStatus, isOfForge, isPast, type RepositoryEvent } from '../rules/forges/repository-event.ts';
+import {
+  awaitsPipeline,
+  commitKey,
+  hasStatus,
+  isOfForge,
+  isPast,
+  type RepositoryEvent,
+} from '../rules/forges/repository-event.ts';
 import type { Alert, NotifyTarget } from '../rules/pipelines/alert.ts';
 import type { Deployment } from '../rules/pipelines/deployment.ts';
 import { type PipelineSettings, sizeOfSettings } from '../rules/pipelines/pipeline-settings.ts';
@@ -52,17 +59,21 @@ function eventsWhere(condition: (event: RepositoryEvent) => boolean): IndexRules
   return { termOf: (event) => (condition(event) ? event.repository : null), compare: BY_ARRIVAL };
 }
 
+function eventsOfRefWhere(condition: (event: RepositoryEvent) => boolean): IndexRules<RepositoryEvent>[string] {
+  return {
+    termOf: (event) => (event.ref !== null && condition(event) ? headKey({ ...event, ref: event.ref }) : null),
+    compare: BY_ACCEPTANCE,
+  };
+}
+
 const EVENT_INDEXES = {
   repository: eventsWhere(() => true),
   received: eventsWhere(({ stage }) => stage.kind === 'received'),
   preparing: eventsWhere(({ stage }) => stage.kind === 'preparing'),
   past: eventsWhere(isPast),
   unreported: eventsWhere(({ isReported }) => !isReported),
-  /** The events of the forge for a ref. */
-  ref: {
-    termOf: (event) => (isOfForge(event) && event.ref !== null ? headKey({ ...event, ref: event.ref }) : null),
-    compare: BY_ACCEPTANCE,
-  },
+  ref: eventsOfRefWhere(isOfForge),
+  awaitingPipeline: eventsOfRefWhere(awaitsPipeline),
   /** The events that count for the statuses of a commit. */
   commit: { termOf: (event) => (hasStatus(event) ? commitKey(event) : null), compare: BY_ACCEPTANCE },
 } satisfies IndexRules<RepositoryEvent>;

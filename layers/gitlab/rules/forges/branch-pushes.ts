@@ -9,6 +9,7 @@ import { type EventWithRef, isOfForge, type RepositoryEvent } from './repository
 // - An inferred push says only that the branch has been at a commit. It comes from the comparison of refs, from a pull
 //   request, or from a delivery that has waited in vain. So pushes whose deliveries are lost in a row count as one.
 // - `overtaken-push.ts` keeps a repeated or late delivery from starting an old commit.
+// - A manual run waits for the head too, or the pushes before its commit would count as newer.
 // - The jobs that prepare the pipelines of a branch depend on each other, so the pipelines begin in the same order.
 
 type Head = Pick<RepositoryHead, 'commit' | 'wasDeleted'>;
@@ -36,20 +37,21 @@ export function beginsAtHead(event: Pick<RepositoryEvent, 'pushedFrom'>, head: H
 /**
  * Returns the event of a branch whose turn it is, or undefined while all of them wait.
  * @param received the received events of the branch, the oldest first
- * @param hasWaited whether an event has waited long enough for missing deliveries. The first call begins its wait
+ * @param overdue the events that have waited long enough for missing deliveries
  */
 export function nextOfBranch(
   received: readonly EventWithRef[],
   head: Head | undefined,
-  hasWaited: (inferred: EventWithRef) => boolean,
+  overdue: ReadonlySet<EventWithRef>,
 ): EventWithRef | undefined {
   const fresh = received.filter(({ restartedBy }) => restartedBy === undefined);
+  // The return of a deleted branch waits for the delivery of its deletion, even at the same commit.
   const needsNoWait = (event: EventWithRef): boolean =>
-    event.commit === null || event.commit === head?.commit || beginsAtHead(event, head);
-  const deliveries = fresh.filter(({ pushedFrom }) => pushedFrom !== undefined);
-  const inferred = fresh.filter(({ pushedFrom }) => pushedFrom === undefined);
-  const overdue = fresh.filter(hasWaited).find((event) => deliveries.length === 0 || deliveries.includes(event));
-  const next = fresh.find(needsNoWait) ?? (overdue && firstOfChain(overdue, [...deliveries, ...inferred]));
+    event.commit === null || beginsAtHead(event, head) || (event.commit === head?.commit && !isCreation(event));
+  // A delivered push says more than an inferred one, so it comes first.
+  const pushes = fresh.filter(({ pushedFrom }) => pushedFrom !== undefined);
+  const due = (pushes.length > 0 ? pushes : fresh).find((event) => overdue.has(event));
+  const next = fresh.find(needsNoWait) ?? (due && firstOfChain(due, [...pushes, ...fresh]));
   // New events come first, so that their commits become pending while the restarted ones wait for room.
   const restarted = received.filter(({ restartedBy }) => restartedBy !== undefined);
   return next ?? restarted.toSorted((a, b) => a.sequence - b.sequence)[0];
@@ -57,11 +59,12 @@ export function nextOfBranch(
 
 /** Follows the events back, each to one that ends where it begins. */
 function firstOfChain(last: EventWithRef, events: readonly EventWithRef[]): EventWithRef {
-  const chain = new Set([last]);
+  const passed = new Set<EventWithRef>();
   let first = last;
-  for (first of chain) {
+  while (!passed.has(first)) {
+    passed.add(first);
     const { pushedFrom } = first;
-    chain.add(events.find(({ commit }) => commit === pushedFrom) ?? first);
+    first = events.find(({ commit }) => commit === pushedFrom) ?? first;
   }
   return first;
 }

@@ -14,7 +14,7 @@ export interface RefFacts {
   /** Whether the ref is the branch of an open pull request, which needs its jobs. */
   readonly isSourceOfRequest?: boolean;
   readonly isProtectedBranch?: boolean;
-  /** Whether an earlier event has the same ref and commit. */
+  /** Whether another event with a status has the same ref and commit. */
   readonly isRepeated: boolean;
   /** Whether the branch has moved on, and the event still needs its pipeline. */
   readonly isOvertaken?: boolean;
@@ -80,6 +80,8 @@ export function isDeliveredPush(event: EventWithRef, head: RepositoryHead | unde
   // The delivery of a tag names no commits, so it may be any replay.
   if (parseRef(ref).kind === 'tag') return head?.isDoubted !== true;
   if (commit === null || pushedFrom === undefined) return false;
+  // The push before this one has no delivery, and still waits for approval.
+  if (event.hasInferred && head?.isDoubted) return false;
   if (head === undefined) return true;
   const isAtHead = head.commit === commit && head.wasDeleted !== true;
   return isAtHead ? pushedFrom === (head.movedFrom ?? noCommitLike(commit)) : beginsAtHead(event, head);

@@ -146,6 +146,64 @@ it('gives no protected pipeline to a commit that a force push has removed', asyn
   expect(branch.prepared()).toEqual([[1, 3]]);
 });
 
+it('asks for approval if a protected branch has lost commits without a delivery, although the next push has one', async () => {
+  const branch = leader({ isProtected: true });
+  branch.deliver(branch.push());
+  await branch.work();
+  branch.push('amend');
+  branch.deliver(branch.push());
+  await branch.work(UNTIL_COMPARED);
+  expect(branch.prepared()).toEqual([[1, 2]]);
+  expect(branch.events().at(-1)).toMatchObject({ commit: commitId(4), stage: { kind: 'needsApproval' } });
+});
+
+it('counts a push from where it has begun, although the force push before it has no delivery', async () => {
+  const branch = leader();
+  const first = branch.push();
+  branch.deliver(first);
+  await branch.work();
+  const pushes = [first, branch.moveTo(1), branch.push()];
+  branch.deliver(pushes[2]!);
+  await branch.work(UNTIL_COMPARED);
+  expect(branch.prepared()).toEqual(pushes);
+});
+
+it('takes the repeated deliveries of a deletion and a creation for no push that a branch has left behind', async () => {
+  const branch = leader({ isProtected: true });
+  const pushes = [branch.push()];
+  branch.deliver(...pushes, [2, 0]);
+  await branch.work();
+  pushes.push(branch.push());
+  branch.deliver([0, 1], pushes[1]!);
+  await branch.work(UNTIL_COMPARED);
+  expect(branch.prepared()).toEqual(pushes);
+});
+
+it.each([true, false])(
+  'orders a manual run after the pushes before its commit (delivered: %s)',
+  async (isDelivered) => {
+    const branch = leader();
+    const pushes = [branch.push(), branch.push()];
+    branch.replica.local(REPOSITORY_COMMANDS.runRepository);
+    await branch.work(3);
+    if (isDelivered) branch.deliver(...pushes);
+    await branch.work(UNTIL_COMPARED);
+    const run = branch.replica.state.of(GitlabTables).repositoryEvents.get(REPOSITORY_COMMANDS.runRepository.event)!;
+    expect(run.stage.kind).toBe('preparing');
+    const accepted = branch.events().filter(({ stage }) => stage.kind === 'preparing');
+    expect(accepted.map(({ sequence }) => sequence < run.sequence)).toEqual(isDelivered ? [true, true] : [true]);
+  },
+);
+
+it('runs a tag once that the comparison of refs has found before the deliveries of its deletion and return', async () => {
+  const tag = leader({ ref: 'refs/tags/v1' });
+  const pushes = [tag.moveTo(0), tag.push()];
+  await tag.work();
+  tag.deliver(...pushes);
+  await tag.work();
+  expect(tag.events().map(({ stage }) => stage.kind)).toEqual(['preparing', 'ignored', 'ignored']);
+});
+
 it('runs a tag again that was deleted and pushed again at once', async () => {
   const tag = leader({ ref: 'refs/tags/v1' });
   tag.deliver([0, 1]);
@@ -177,8 +235,9 @@ it('keeps the pushes pending and in order while the queue is full', async () => 
   branch.replica.local(setProject('default', { limits: { queued: 1 } }), submit(1));
   const pushes = [];
   for (let round = 0; round < 3; round += 1) {
-    pushes.push(branch.push());
-    branch.deliver(pushes.at(-1)!);
+    pushes.push(branch.push(round === 1 ? 'amend' : 'add'));
+    // The last delivery is lost.
+    if (round < 2) branch.deliver(pushes.at(-1)!);
     await branch.work(UNTIL_COMPARED);
   }
   const { repositoryEvents } = branch.replica.state.of(GitlabTables);
