@@ -223,6 +223,7 @@ export class PoolQueue {
     this.#retriesLeft -= 1;
     task.retries += 1;
     task.batched += 1;
+    this.#keepLaterSteps(task, runs);
     if (task.passesAlone && task.neighbours !== null) this.repeat([task], task.neighbours);
     else this.putBack(task);
   }
@@ -320,6 +321,16 @@ export class PoolQueue {
         task.members.some(({ runs }) => runs.length === 0);
       return lacksResult || (this.#lacksRuns(task) && passes === 'all') ? 'incomplete' : 'passed';
     });
+  }
+
+  /** Keeps the results of the steps that have passed after the last failure of a unit, so that a retry leaves them out. */
+  #keepLaterSteps(task: Task, runs: ReadonlyMap<TaskMember, RecordedRun>): void {
+    const last = task.members.findLastIndex((member) => {
+      const run = runs.get(member);
+      return member.test.isStep !== true || run === undefined || hasFailure(run);
+    });
+    const later = this.#detach(task, task.members.slice(last + 1));
+    if (later !== null) later.queued = 0;
   }
 
   /** Makes a unit of its own from the tests that never ran, because an earlier test of their unit always crashed. */

@@ -15,6 +15,8 @@ export interface Test {
    * are retried together. By default, a test is a unit of its own.
    */
   readonly unit?: string;
+  /** Set if the test may have effects, and no earlier one needs it. A retry of its unit then ends with the last failure. */
+  readonly isStep?: true;
   /** The markers, tags or annotations of the test. They are absent if the framework does not list them. */
   readonly tags?: readonly string[];
   /** Set if the test stands for a file that cannot be loaded, whose real tests are unknown. */

@@ -98,6 +98,34 @@ def test_a(): assert hashed() == hashed()`,
     await expectAsAlone({ 'conftest.py': `import os\n${hook}`, 'test_a.py': 'def test_a(): pass' }, `${PYTEST} -n 2`);
   });
 
+  test.each([
+    ['its processes collect different tests', `@pytest.mark.parametrize('x', [os.getpid()])\ndef test_a(x): pass`],
+    ['a test ends its process', `def test_a(): os.abort()\ndef test_b(): ${noteInPython("'b'")}`],
+  ])('fails with xdist if %s', async (_, tests) => {
+    const run = await expectAsAlone({ 'test_a.py': `import os, pytest\n${tests}` }, `${PYTEST} -n 2`);
+    expect(run.code).toBe(1);
+  });
+
+  test('retries a session of xdist without its script, and reports its cases and coverage', async () => {
+    const tests = `import m, os\ndef test_a(): assert m.f(1)\ndef test_b():
+    marker = os.environ['SHARED'] + '/tried'
+    assert os.path.exists(marker) or open(marker, 'w').close()`;
+    const script = `echo before >>${LOG}; ${PYTEST} -n 2 --cov=m && echo after >>${LOG}`;
+    const run = await runUnasked(
+      { 'm.py': 'def f(x):\n    if x:\n        return 1\n    return 2\n', 'test_a.py': tests, run: script },
+      'sh run',
+    );
+    expect(run.cases, run.printed).toEqual(['test_a#test_a passed', 'test_a#test_b flaky']);
+    expect(run.log).toEqual(['before', 'after']);
+    expect(run.printed).toMatch(/coverage.*75/);
+  });
+
+  test('passes if a test ends the session with exit code 0', async () => {
+    const tests = `import pytest\ndef test_a(): pytest.exit('enough', returncode=0)\ndef test_b(): pass`;
+    const run = await expectAsAlone({ 'test_a.py': tests }, PYTEST);
+    expect(run.cases).toEqual(['test_a#test_a skipped', 'test_a#test_b skipped']);
+  });
+
   test('leaves its temporary files', async () => {
     const files = { 'test_a.py': `def test_a(tmp_path): (tmp_path / 'log').write_text('password')` };
     await expectAsAlone(files, `export TMPDIR=$SHARED/tmp; mkdir $TMPDIR; ${PYTEST} && ! grep -rq password $TMPDIR`);

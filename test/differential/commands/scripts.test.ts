@@ -395,6 +395,27 @@ describe('what a script puts around its framework', () => {
     expect(existsSync(`${shared}/published`)).toBe(false);
   });
 
+  test.each([
+    ['|| true', 0],
+    ['', 1],
+  ])('`timeout` stops the tests, and the script decides what that means (%s)', async (ending, code) => {
+    const files = {
+      'a.test.js': `${writing('began', '')} setInterval(() => {}, 1000);`,
+      run: `timeout 600 node --test & until [ -e began ]; do sleep 0.1; done; kill -ALRM $!; wait $! ${ending}`,
+    };
+    const run = await runUnasked(files, 'sh run');
+    expect(run.code, run.printed).toBe(code);
+  });
+
+  test('a step runs with the permission model of Node', async () => {
+    const run = await runUnasked(
+      { ...PASSING, 'step.js': '', run: 'node --permission step.js && node --test' },
+      'sh run',
+    );
+    expect(run.cases, run.printed).toEqual(BOTH);
+    expect(run.code).toBe(0);
+  });
+
   test('a limit holds on every worker', async () => {
     const check = `require('node:child_process').execSync('ulimit -n') == 200`;
     const files = { 'a.test.js': meeting('a', check), 'b.test.js': meeting('b', check) };

@@ -1,10 +1,11 @@
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { suiteOf } from '../../layers/test-runs/run/frameworks/suite-of.ts';
 import { needs } from '../../support/needs/needs.ts';
 import { projectFolder } from '../../support/workloads/project-folder.ts';
 import { compareWithFramework } from '../compare-with-framework.ts';
 import { matches } from './printed-cases.ts';
+import { runUnasked } from './run-script.ts';
 
 describe('tox', needs('tox'), () => {
   const files = {
@@ -54,9 +55,8 @@ def absent(session): session.skip("not here")
 });
 
 describe.for(['tox', 'nox'] as const)('the environments of %s', (tool) => {
-  const runSteps = async (first: string, second: string, stopsEarly: boolean) => {
-    const files = {
-      'tox.ini': `[tox]
+  const filesOf = (first: string, second: string, stopsEarly: boolean) => ({
+    'tox.ini': `[tox]
 env_list = first, second
 no_package = true
 [testenv]
@@ -67,21 +67,27 @@ commands =
   first: sh -c "${first}"
   second: sh -c "${second}"
 `,
-      'noxfile.py': `import nox
+    'noxfile.py': `import nox
 nox.options.stop_on_first_error = ${stopsEarly ? 'True' : 'False'}
 @nox.session(python=False)
 def first(session): session.run("sh", "-c", "${first}")
 @nox.session(python=False)
 def second(session): session.run("sh", "-c", "${second}")
 `,
-    };
-    return await (await suiteOf(files, [tool])).run();
-  };
+  });
+  const runSteps = async (...steps: Parameters<typeof filesOf>) => (await suiteOf(filesOf(...steps), [tool])).run();
 
   test('see what earlier ones have written, also in a retry', needs(tool), async () => {
     const { exitCode, summary } = await runSteps('touch generated', 'test ! -e generated', false);
     expect(exitCode).toBe(1);
     expect(summary).toEqual(['passed first#first', 'failed second#second']);
+  });
+
+  test('run once if they follow one that is retried', needs(tool), async () => {
+    const { path } = await projectFolder({});
+    const run = await runUnasked(filesOf(`test -e ${path}/log`, `echo published >>${path}/log`, false), tool);
+    expect(run.cases, run.printed).toEqual(['first#first flaky', 'second#second passed']);
+    expect(readFileSync(`${path}/log`, 'utf8')).toBe('published\n');
   });
 
   test('do not run after a failure if the tool is set to stop', needs(tool), async () => {

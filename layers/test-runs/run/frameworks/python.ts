@@ -2,7 +2,7 @@ import { randomInt, randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { readTextOrEmpty } from '../../../../node/platform/fs/files.ts';
-import type { BatchResults, Test } from '../../../../src/testing/test.ts';
+import type { BatchResults, Test, TestResult } from '../../../../src/testing/test.ts';
 import { skipIfFailed } from './common/ignored-failures.ts';
 import type { Configured, FinalPart, Framework, FrameworkRequest, TestStep } from './common/framework.ts';
 import { findFramework, findProgram, type ProgramInvocation, shellWords } from './common/invocation.ts';
@@ -27,6 +27,7 @@ const MODULES = {
   'quorate_step.py': readFileSync(new URL('./plugins/python/quorate_step.py', import.meta.url), 'utf8'),
   'quorate_tox.py': readFileSync(new URL('./plugins/python/quorate_tox.py', import.meta.url), 'utf8'),
   'quorate_unittest.py': readFileSync(new URL('./plugins/python/quorate_unittest.py', import.meta.url), 'utf8'),
+  'quorate_xdist.py': readFileSync(new URL('./plugins/python/quorate_xdist.py', import.meta.url), 'utf8'),
   'sitecustomize.py': readFileSync(new URL('./plugins/python/sitecustomize.py', import.meta.url), 'utf8'),
 };
 const FIND_MODULES = 'export PYTHONPATH="$QUORATE_TEST_IN${PYTHONPATH:+:$PYTHONPATH}"';
@@ -166,16 +167,23 @@ function pythonFramework(
       const read = await readResults(tests, result);
       // This process has run all tests as it would alone, so its exit code counts. A hook of pytest may have changed that.
       const isExcused = runsAll === true && startsOnce && !isOneUnit && result.exitCode === 0;
-      return isExcused ? withFailuresIgnored(read) : read;
+      return isExcused ? asPassed(tests, read) : read;
     },
   };
 }
 
-function withFailuresIgnored(read: BatchResults): BatchResults {
-  const results = read.results
-    .entries()
-    .map(([id, one]) => [id, { ...one, cases: one.cases.map(skipIfFailed) }] as const);
-  return { ...read, results: new Map(results) };
+/** Returns the results of a process that has passed, although tests may have failed or `pytest.exit` has left them out. */
+function asPassed(tests: readonly Test[], { unfinished: _, ...read }: BatchResults): BatchResults {
+  const message = 'the session has ended with exit code 0 before its result';
+  const leftOut = ({ id, suite, name }: Test): TestResult => ({
+    ms: 0,
+    cases: [{ suite, name: name ?? id, status: 'skipped', ms: 0, message }],
+  });
+  const results = tests.map((test) => [test.id, read.results.get(test.id) ?? leftOut(test)] as const);
+  return {
+    ...read,
+    results: new Map(results.map(([id, one]) => [id, { ...one, cases: one.cases.map(skipIfFailed) }])),
+  };
 }
 
 /**

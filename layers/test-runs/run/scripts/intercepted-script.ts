@@ -24,10 +24,13 @@ export interface Entering {
   readonly onUnrestored: (paths: readonly string[]) => void;
 }
 
+/** @param terminated aborts if the script ends the process of the start, as `timeout` does */
+type StartListener = (start: FrameworkStart, terminated: AbortSignal) => void;
+
 /** One execution of a script on one worker. Each start of a framework is intercepted and waits for its answer. */
 export class InterceptedScript {
   readonly #copy: CopyWorkspace;
-  readonly #onStart: (start: FrameworkStart) => void;
+  readonly #onStart: StartListener;
   readonly #starts = `starts/${randomUUID()}`;
   /** The starts that wait for an answer, by their keys. */
   readonly #intercepted = new Map<string, FrameworkStart>();
@@ -35,7 +38,7 @@ export class InterceptedScript {
   readonly #beganMs = performance.now();
   #pauseLimits: StepControl['pauseLimits'];
 
-  constructor(copy: CopyWorkspace, onStart: (start: FrameworkStart) => void) {
+  constructor(copy: CopyWorkspace, onStart: StartListener) {
     this.#copy = copy;
     this.#onStart = onStart;
   }
@@ -79,11 +82,16 @@ export class InterceptedScript {
   }
 
   async #receive(output: AsyncIterable<Uint8Array>, ended: AbortSignal): Promise<void> {
+    const terminations = new Map<FrameworkStart, AbortController>();
     for await (const start of readStarts(output, this.#copy.work)) {
       if (ended.aborted || this.#failed.signal.aborted) continue;
+      if (terminations.has(start)) {
+        if (this.#stopIntercepting(start)) terminations.get(start)?.abort();
+        continue;
+      }
       this.#intercepted.set(start.key, start);
       if (this.#intercepted.size === 1) this.#pauseLimits?.(true);
-      this.#onStart(start);
+      this.#onStart(start, terminations.getOrInsert(start, new AbortController()).signal);
     }
     throw new WorkerLost('the shell that watches its script has ended');
   }
@@ -95,10 +103,16 @@ export class InterceptedScript {
   }
 
   /** Lets an intercepted process continue or end. It does nothing if the start no longer waits. */
-  answer({ key, id }: FrameworkStart, answer: StartAnswer): void {
-    if (!this.#intercepted.delete(key)) return;
+  answer(start: FrameworkStart, answer: StartAnswer): void {
+    if (!this.#stopIntercepting(start)) return;
+    this.#copy.runScript(answering(this.#starts, start.id, answer)).catch((error: unknown) => this.fail(error));
+  }
+
+  /** Returns whether the start has waited until now. */
+  #stopIntercepting({ key }: FrameworkStart): boolean {
+    if (!this.#intercepted.delete(key)) return false;
     if (this.#intercepted.size === 0) this.#pauseLimits?.(false);
-    this.#copy.runScript(answering(this.#starts, id, answer)).catch((error: unknown) => this.fail(error));
+    return true;
   }
 
   /**

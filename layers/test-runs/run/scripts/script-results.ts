@@ -6,13 +6,13 @@ import { IGNORED_FAILURE } from '../frameworks/common/ignored-failures.ts';
 import type { ScriptRun } from './script-run.ts';
 
 type Cases = Pick<Report, 'cases' | 'batches'>;
-type Run = Pick<ScriptRun, 'divided' | 'hasPassed' | 'hasNoTests'>;
+type Run = Pick<ScriptRun, 'divided' | 'hasPassed' | 'hasNoTests' | 'hasTerminated'>;
 
 /** The tests of one divided start. */
 interface Part {
   readonly scheduler: Scheduler;
   readonly label: string;
-  /** Whether the script has passed although these tests have failed, as with `|| true`. */
+  /** Whether the script has passed although these tests have failed or it has ended them, as with `|| true`. */
   readonly isIgnored: boolean;
 }
 
@@ -64,12 +64,13 @@ export class ScriptResults implements RunResults {
   }
 
   #parts(): readonly Part[] {
-    return [...this.#runs.values()].flatMap(({ divided, hasPassed }) =>
-      divided.flatMap(({ scheduler, label }) =>
-        scheduler === null
-          ? []
-          : { scheduler, label: label.text, isIgnored: hasPassed && scheduler.conclusion() === 'failed' },
-      ),
+    return [...this.#runs.values()].flatMap((run) =>
+      run.divided.flatMap((divided) => {
+        const { scheduler, label } = divided;
+        if (scheduler === null) return [];
+        const isIgnored = run.hasPassed && (scheduler.conclusion() === 'failed' || run.hasTerminated(divided));
+        return { scheduler, label: label.text, isIgnored };
+      }),
     );
   }
 
@@ -93,7 +94,8 @@ export class ScriptResults implements RunResults {
   #withoutRedundant({ cases, batches }: Cases): Cases {
     const isRedundant = ({ test, name, pool, verdict }: CaseReport): boolean => {
       if (name !== test) return false;
-      if (this.#isDivided(pool)) return verdict === 'passed';
+      const run = this.#runs.get(pool);
+      if (run?.divided.length) return verdict === 'passed' && !run.divided.every((one) => run.hasTerminated(one));
       return verdict === 'failed' && [...this.#runs.values()].every(({ hasNoTests }) => hasNoTests);
     };
     const kept = cases.filter((one) => !isRedundant(one));

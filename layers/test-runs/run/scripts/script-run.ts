@@ -72,6 +72,8 @@ export class ScriptRun implements AsyncDisposable {
   /** The decision about each start, by its key. */
   readonly #decisions = new Map<string, Promise<Decision>>();
   readonly #divided = new Map<string, DividedStart>();
+  /** The keys of the starts that the script has ended before their verdict. */
+  readonly #terminated = new Set<string>();
   readonly #becomesWhole = Promise.withResolvers<void>();
   /**
    * Stops the tests of open starts. These tests outlive the loss of the first worker, but not the end of its script.
@@ -111,6 +113,11 @@ export class ScriptRun implements AsyncDisposable {
   /** Whether the script has ended with 0, whatever its tests did. */
   get hasPassed(): boolean {
     return this.#hasPassed;
+  }
+
+  /** Returns whether the script has ended a start before its verdict, as `timeout` does. */
+  hasTerminated({ start }: DividedStart): boolean {
+    return this.#terminated.has(start.key);
   }
 
   /** Whether none of the frameworks that the script has started has any tests. */
@@ -157,9 +164,9 @@ export class ScriptRun implements AsyncDisposable {
       return { ...this.#settledEnd, folder, root: copy.work };
     }
     const reached = new Set<string>();
-    const script: InterceptedScript = new InterceptedScript(copy, (start) => {
+    const script: InterceptedScript = new InterceptedScript(copy, (start, terminated) => {
       reached.add(start.key);
-      this.#answer(script, start).catch((error: unknown) => script.fail(error));
+      this.#answer(script, start, terminated).catch((error: unknown) => script.fail(error));
     });
     this.#workers.first = script;
     // The tests must not go on while a stopped script takes down their servers.
@@ -251,9 +258,11 @@ export class ScriptRun implements AsyncDisposable {
     this.#becomesWhole.resolve();
   }
 
-  async #answer(script: InterceptedScript, start: FrameworkStart): Promise<void> {
-    const { signal } = this.#stopTests;
+  async #answer(script: InterceptedScript, start: FrameworkStart, terminated: AbortSignal): Promise<void> {
+    const signal = AbortSignal.any([this.#stopTests.signal, terminated]);
     let decision = await this.#record(start, this.#decisions.get(start.key) ?? this.#decide(start, signal));
+    if (terminated.aborted) this.#terminated.add(start.key);
+    else this.#terminated.delete(start.key);
     const { divided } = decision;
     if (divided !== undefined && script.intercepted.has(start.key)) {
       if (this.#mustRepeat(divided, script))

@@ -53,7 +53,7 @@ export interface FrameworkStart {
 }
 
 /**
- * Reads the requests that ask.sh writes.
+ * Reads the requests that ask.sh writes. A start comes a second time if the script has ended its process.
  * @param work the real path of the worker's work folder
  */
 export async function* readStarts(
@@ -62,15 +62,18 @@ export async function* readStarts(
 ): AsyncGenerator<FrameworkStart, void> {
   const decoder = new TextDecoder();
   const counts = new Map<string, number>();
+  const known = new Map<string, FrameworkStart>();
   let fields = [''];
   for await (const chunk of output) {
     fields = [...fields.slice(0, -1), ...(fields.at(-1) + decoder.decode(chunk, { stream: true })).split('\0')];
     // The last field is the beginning of the next request.
     while (fields.length > HEADER_FIELDS + Number(fields[0])) {
       const start = startOf(fields.splice(0, HEADER_FIELDS + Number(fields[0])), work);
-      const count = (counts.get(start.call) ?? 0) + 1;
-      counts.set(start.call, count);
-      yield { ...start, key: `${count} ${start.call}` };
+      yield known.getOrInsertComputed(start.id, () => {
+        const count = (counts.get(start.call) ?? 0) + 1;
+        counts.set(start.call, count);
+        return { ...start, key: `${count} ${start.call}` };
+      });
     }
   }
 }

@@ -80,7 +80,7 @@ export function environmentsFramework(request: FrameworkRequest, tool: Environme
       isSingle = listed.length === 1;
       return listed.map(({ name: id, unit: own }) => {
         const unit = isSerial && !isSingle ? `all ${term}s` : own;
-        return { ...testOfCommand(id), ...(unit !== undefined && { unit, group: unit }) };
+        return { ...testOfCommand(id), ...(unit !== undefined && { unit, group: unit, isStep: true }) };
       });
     },
     configured: () => (isSerial && !isSingle ? { notices: [serialNotice] } : {}),

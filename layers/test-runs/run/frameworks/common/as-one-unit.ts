@@ -15,7 +15,7 @@ export function asOneUnit(framework: Framework): Framework {
     async readList(result) {
       const tests = await framework.readList(result);
       for (const { id, unit } of tests) units.set(id, unit);
-      return tests.length > 1 ? tests.map((test) => ({ ...test, unit: 'all tests' })) : tests;
+      return tests.length > 1 ? tests.map(({ isStep: _, ...test }) => ({ ...test, unit: 'all tests' })) : tests;
     },
     select: select && ((tests) => select(asListed(tests))),
     run: (tests) => framework.run(asListed(tests)),

@@ -152,5 +152,7 @@ _company=alone
 if has_neighbours; then _company=neighbours; fi
 printf '%s\0' "$#" "$_id" "$(pwd -P)" "$_output" "$_input" "$_engine" "$(find_wrapper)" "$_company" "$(env)" "$@" \
   >"$_own/request" || exit 200
+# A repeated request says that the script has ended the framework, as `timeout` does.
+[ -f "$_inputs/assistant" ] || trap 'echo "$_id" >"$_starts/requests"; exit 143' TERM
 echo "$_id" >"$_starts/requests" && read -r _code <&8 || exit 200
 exit "$_code"

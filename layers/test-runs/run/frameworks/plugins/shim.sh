@@ -69,6 +69,11 @@ if [ -n "$QUORATE_TEST_STARTS" ]; then
         *[Tt]'est '* | *'check '* | *'build '* | *' verify '* | *' package '* | *' install '*) run_and_record "$@" ;;
       esac
       ;;
+    # Node could not read the hook.
+    'node '*'-permission '*)
+      _option="--require \"$QUORATE_TEST_IN/node_modules/preload.cjs\""
+      case $NODE_OPTIONS in *"$_option"*) NODE_OPTIONS=${NODE_OPTIONS%%"$_option"*}${NODE_OPTIONS#*"$_option"} ;; esac
+      ;;
     *) restore_hooks ;;
   esac
 fi

@@ -97,15 +97,17 @@ class Observer:
         self.config = config
         self.reports: dict[str, list[pytest.TestReport]] = defaultdict(list)
 
+    def add(self, cases: list[Fields]) -> None:
+        emit("end", test=REQUEST["observed"], ms=0, cases=cases)
+
     def pytest_collectreport(self, report: pytest.CollectReport) -> None:
         if not report.passed:
-            emit("end", test=REQUEST["observed"], ms=0, cases=[outside_case(self.config, report)])
+            self.add([outside_case(self.config, report)])
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
         self.reports[report.nodeid].append(report)
         if report.when not in ("setup", "call") and all(one.outcome != "rerun" for one in self.reports[report.nodeid]):
-            cases = cases_of(self.config, self.reports.pop(report.nodeid), report.nodeid)
-            emit("end", test=REQUEST["observed"], ms=0, cases=cases)
+            self.add(cases_of(self.config, self.reports.pop(report.nodeid), report.nodeid))
 
     def pytest_runtest_logstart(self, nodeid: str) -> None:
         # Forget the reports of the previous try when pytest-rerunfailures starts a test again.

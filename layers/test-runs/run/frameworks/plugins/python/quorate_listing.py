@@ -11,8 +11,8 @@ from typing import Iterator
 
 import pytest
 from quorate_cases import group_of, id_of, names_of
-from quorate_hooks import CONTROLLER_HOOKS, SESSION_HOOKS, session_hooks
-from quorate_step import IS_FOLLOWED, REQUEST, RUNS_ALL, SPLIT, STOPS_BY_RUNNING_WHOLE, STOPS_EARLY, Fields, function_of
+from quorate_hooks import session_hooks
+from quorate_step import IS_FOLLOWED, REQUEST, SPLIT, STOPS_BY_RUNNING_WHOLE, STOPS_EARLY, Fields, function_of
 
 # The markers of pytest-dependency, pytest-depends, pytest-order and pytest-ordering.
 RELATIONS = ("dependency", "depends", "order", "run")
@@ -42,10 +42,6 @@ def reasons_to_run_whole(config: pytest.Config, mode: str | None) -> Iterator[st
         yield "--collect-only runs no test"
     if mode == "each":
         yield "xdist runs every test in each of its processes"
-    if mode and RUNS_ALL:
-        # The only process has the name of a worker, so a hook that waits for the controller would never act.
-        hooks = session_hooks(config, (*SESSION_HOOKS, *CONTROLLER_HOOKS, "sessionstart"))
-        yield from ("%s may need the controller of xdist" % hook for hook in hooks)
     if {"trim", "review"} & set((config.getoption("inline_snapshot", None) or "").split(",")):
         yield "inline-snapshot needs the whole session"
     if config.option.maxfail and STOPS_BY_RUNNING_WHOLE:

@@ -34,6 +34,7 @@ from quorate_step import (
     limit_failures,
     note,
 )
+from quorate_xdist import XdistSession
 
 TESTED_VERSIONS = ("7.", "8.", "9.")
 COLLECTION_THRESHOLD = 500_000
@@ -63,12 +64,24 @@ def may_be_read_later(folder: str) -> bool:
     return IS_IN_PLACE or bool(IS_FOLLOWED and os.path.abspath(folder).startswith(PROJECT))
 
 
+def keeps_xdist(options: Namespace) -> bool:
+    return bool(RUNS_ALL and xdist_mode(options))
+
+
+def reports_with_users(options: Namespace) -> dict[str, str | None]:
+    # Without a report of the user's, pytest-cov prints one.
+    return {**report_of_batch(), **(getattr(options, "cov_report", None) or {"term": None})}
+
+
 def override(options: Namespace) -> None:
     """Changes the user's options of pytest and its plugins to what this step needs."""
+    if keeps_xdist(options):
+        if hasattr(options, "cov_report"):
+            options.cov_report = reports_with_users(options)
+        return
     values: dict[str, Any] = dict(numprocesses=0, dist="no", distload=False, tx=[], looponfail=False, usepdb=False)
     if RUNS_ALL:
-        # Without a report of the user's, pytest-cov prints one.
-        values.update(cov_report={**report_of_batch(), **(getattr(options, "cov_report", None) or {"term": None})})
+        values.update(cov_report=reports_with_users(options))
         if REQUEST["isPartial"]:
             values.update(cov_fail_under=0)
     elif not (IS_LAST_STEP and IS_FOLLOWED):
@@ -109,6 +122,12 @@ def pytest_cmdline_main(config: pytest.Config) -> HookWrapper:
     register = config.pluginmanager.register
     if STEP == "observe":
         register(Observer(config))
+        yield
+        return
+    if keeps_xdist(config.option):
+        override(config.option)
+        register(XdistSession(config))
+        register(Remarks())
         yield
         return
     mode = xdist_mode(config.option)
