@@ -4,7 +4,7 @@ import type { JobView } from '../../../src/api/views/views.ts';
 import { assert, Rejection } from '../../../src/base/errors.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import { shorten } from '../../../src/base/text.ts';
-import { baseOfPush, isBranchEvent, nextOfBranch, noCommitLike } from '../rules/forges/branch-pushes.ts';
+import { baseOfPush, isBranchEvent, isUnseenPush, nextOfBranch, noCommitLike } from '../rules/forges/branch-pushes.ts';
 import { isDeliveredPush, judgeEvent } from '../rules/forges/judge-event.ts';
 import { type Preparation, PREPARATION_EXITS, preparationSpec } from '../rules/forges/preparation.ts';
 import {
@@ -18,8 +18,8 @@ import {
 } from '../rules/forges/repository.ts';
 import { commitKey, type EventWithRef, isOfForge, type RepositoryEvent } from '../rules/forges/repository-event.ts';
 import type { VariableValues } from '../rules/job/variables.ts';
-import type { EventStep } from '../state/event-commands.ts';
-import { findUntestedRefs, isSourceOfRequest, lacksEvent } from '../state/repository-events.ts';
+import type { EventStep } from '../state/advance-event.ts';
+import { eventsOfRef, findUntestedRefs, isSourceOfRequest, lacksEvent } from '../state/repository-events.ts';
 import { OWNER_ENDED, problemOfRepository } from '../state/repository-problem.ts';
 import { GitlabTables } from '../state/tables.ts';
 import { compareProtection } from './compare-protection.ts';
@@ -128,8 +128,8 @@ export class EventIntake {
   }
 
   /** Makes a manual run wait while its branch is ahead of the head, and returns whether it does. */
-  #delayRun(run: EventWithRef, { position: { commit } }: SeenRef, head: RepositoryHead | undefined): boolean {
-    if (isOfForge(run) || parseRef(run.ref).kind !== 'branch' || head === undefined) return false;
+  #delayRun(run: EventWithRef, { position: { commit } }: SeenRef): boolean {
+    if (isOfForge(run) || parseRef(run.ref).kind !== 'branch') return false;
     const until = this.#waitingRuns.get(run.id)?.until ?? this.#context.monotonicNow() + 2 * FORGE_TIMES.deliveryMs;
     this.#waitingRuns.set(run.id, { commit, until });
     if (!this.#awaitsHead(run)) return false;
@@ -162,6 +162,7 @@ export class EventIntake {
       }
     }
     const present = await lookAtRef(forge, repository, event, signal);
+    if (present !== null && this.#delayRun(event, present)) return;
     const isOvertaken = present !== null && (await isOvertakenPush(replica.state, forge, event, present, signal));
     const seen = isOvertaken && event.commit !== null ? { ...present, position: { commit: event.commit } } : present;
     const ofCommit = repositoryEvents.by.commit.of(commitKey(event)).from();
@@ -177,6 +178,7 @@ export class EventIntake {
       isSourceOfRequest: isSourceOfRequest(replica.state, event),
       isProtectedBranch,
       isOvertaken,
+      isUnseen: isUnseenPush(event, eventsOfRef(replica.state, event)),
       isRepeated: ofCommit.some(({ id, ref }) => id !== event.id && ref === event.ref),
     });
     if (judgement.kind === 'end') {
@@ -187,7 +189,6 @@ export class EventIntake {
     if (judgement.kind === 'infer')
       return await this.#advance(event, head?.event ?? null, { kind: 'infer', event: newId() });
     assert(seen !== null, 'an accepted ref exists');
-    if (this.#delayRun(event, seen, head)) return;
     await this.#includeSourceBranch(seen);
     const variables = { ...(await this.#openRequestsOf(repository, event, seen, signal)), ...seen.variables };
     // An overtaken push is restarted only if it was accepted before, and no other event has doubted its head since.
@@ -273,7 +274,11 @@ export class EventIntake {
   #needsApproval(event: EventWithRef, { trust, position }: SeenRef, head: RepositoryHead | undefined): boolean {
     if (event.isApproved) return false;
     if (trust !== 'protected' || !isOfForge(event)) return trust === 'fork';
-    return head?.commit === position.commit && lacksEvent(this.#context.replica.state, head);
+    return (
+      event.pushedFrom === undefined &&
+      head?.commit === position.commit &&
+      lacksEvent(this.#context.replica.state, head)
+    );
   }
 
   /**

@@ -1,4 +1,5 @@
 import { Rejection } from '../../../src/base/errors.ts';
+import { parseRef } from '../rules/forges/repository.ts';
 import { isOfForge } from '../rules/forges/repository-event.ts';
 import type { Pipeline } from '../rules/pipelines/pipeline.ts';
 import { GitlabTables } from '../state/tables.ts';
@@ -56,10 +57,13 @@ export class Superseder {
     const ref = refOf(newer);
     // The repository may have been disconnected since the pipeline was listed.
     if (ref === null) return [];
+    // Two pushes of one commit have different changes, and its status needs the jobs of both.
+    const isNeeded = ({ commit }: Pipeline): boolean => commit === newer.commit && parseRef(ref).kind === 'branch';
     return pipelines.by.status
       .of('running')
       .from()
       .filter((other) => (other.sequence ?? 0) < (newer.sequence ?? 0) && other.epoch === 0 && refOf(other) === ref)
+      .filter((other) => !isNeeded(other))
       .toArray();
   }
 }

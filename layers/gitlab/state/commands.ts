@@ -11,7 +11,6 @@ export {
   submitGitlabJob,
 } from './connection-commands.ts';
 export {
-  advanceRepositoryEvent,
   noteEventsReported,
   noteRefProtection,
   receiveRepositoryEvent,
@@ -19,6 +18,7 @@ export {
   retryRepositoryEvent,
   runRepository,
 } from './event-commands.ts';
+export { advanceRepositoryEvent } from './advance-event.ts';
 export {
   connectRepository,
   disconnectRepository,

@@ -196,7 +196,10 @@ describe(
       const commit = repo.push('small', { head: 'again' });
       expect((await repo.connect(await gitea.createToken('patient'))).code).toBe(0);
       expect(await repo.verdictOf(commit)).toBe('failure');
-      expect((await repo.events()).filter(({ state }) => state === 'received')).toEqual([]);
+      await waitUntil(
+        'all events',
+        async () => (await repo.events()).every(({ state }) => state !== 'received') || null,
+      );
     });
 
     it('releases no imported or rewritten tag, although each has a delivery', async () => {
@@ -946,7 +949,7 @@ describe(
           (await repo.events()).find(({ commit, state }) => commit === commits[2] && state === 'preparing') ?? null,
       );
       const args = ['repo', 'connect', `${gitea.url}/${repo.name}`, '--constraint', 'os == linux', '--json'];
-      await repo.quorate(args, `${await gitea.createToken('corrected')}\n`);
+      await repo.quorate(args, `${await gitea.createToken('quicker')}\n`);
       expect(await Array.fromAsync(commits, (commit) => repo.verdictOf(commit))).toEqual([
         'success',
         'failure',
@@ -956,7 +959,7 @@ describe(
 
     it('is new if its branch returns right after its deletion', async () => {
       const test = { script: 'false', rules: [{ changes: ['result'] }] };
-      const repo = await connectNew(cluster(), gitea, 'returned', { lint: CHECK, test });
+      const repo = await connectNew(cluster(), gitea, 'recreated', { lint: CHECK, test });
       await repo.verdictOf(repo.push('work', { first: '' }));
       const commit = repo.push('work', { second: '' });
       expect(await repo.verdictOf(commit)).toBe('success');

@@ -5,10 +5,12 @@ import { type EventWithRef, isOfForge, type RepositoryEvent } from './repository
 // a push that replaces another. So each push to a branch gets its own pipeline, as in GitLab, even if the branch has
 // moved on before the cluster learns of it. The branch's head follows the pushes one by one:
 //
-// - A push counts from the head. An event that does not begin there waits a while for the missing deliveries.
-// - An inferred push says only that the branch has been at a commit. It comes from the comparison of refs, from a pull
-//   request, or from a delivery that has waited in vain. So pushes whose deliveries are lost in a row count as one.
-// - `overtaken-push.ts` keeps a repeated or late delivery from starting an old commit.
+// - A delivered push counts from where its delivery says, and runs unless an event has had the same two commits. If
+//   the branch has left it behind, `overtaken-push.ts` also checks that it is not older than the head.
+// - An event that does not begin at the head waits a while for the missing deliveries.
+// - An inferred push says only that the branch has been at a commit, and counts from the head. It comes from the
+//   comparison of refs, from a pull request, or from a delivery that has waited in vain. So pushes whose deliveries are
+//   lost in a row count as one.
 // - A manual run waits for the head too, or the pushes before its commit would count as newer.
 // - The jobs that prepare the pipelines of a branch depend on each other, so the pipelines begin in the same order.
 
@@ -70,14 +72,12 @@ function firstOfChain(last: EventWithRef, events: readonly EventWithRef[]): Even
 }
 
 /**
- * Returns a commit, and all to which the deliveries say that its branch has gone from there.
- * @param received the received events of the branch
+ * Returns whether an event delivers a push to a branch that has not had its own pipeline.
+ * @param all the events of the branch
  */
-export function deliveredSuccessors(commit: string, received: Iterable<RepositoryEvent>): ReadonlySet<string> {
-  const byStart = Map.groupBy(received, ({ pushedFrom }) => pushedFrom);
-  const found = new Set([commit]);
-  for (const from of found) for (const push of byStart.get(from) ?? []) found.add(push.commit ?? from);
-  return found;
+export function isUnseenPush(event: EventWithRef, all: readonly RepositoryEvent[]): boolean {
+  if (!isBranchEvent(event) || event.pushedFrom === undefined || event.restartedBy !== undefined) return false;
+  return !all.some(({ before, commit }) => before === event.pushedFrom && commit === event.commit);
 }
 
 /**
@@ -87,11 +87,12 @@ export function deliveredSuccessors(commit: string, received: Iterable<Repositor
 export function baseOfPush(
   event: Pick<RepositoryEvent, 'before' | 'pushedFrom'>,
   commit: string,
-  head: Pick<RepositoryHead, 'commit' | 'isDoubted'> | undefined,
+  head: Pick<RepositoryHead, 'commit' | 'isDoubted' | 'wasDeleted'> | undefined,
   previous: Pick<RepositoryEvent, 'before' | 'stage'> | undefined,
 ): string {
-  if (event.before !== undefined) return event.before;
-  if (head === undefined || isCreation(event)) return noCommitLike(commit);
+  const given = event.before ?? event.pushedFrom;
+  if (given !== undefined) return given;
+  if (head === undefined || head.wasDeleted) return noCommitLike(commit);
   // A push that still waits for approval gets no pipeline once another one follows it.
   const replacesDoubted = head.isDoubted && previous?.stage.kind === 'needsApproval';
   const base = replacesDoubted ? previous.before : head.commit;

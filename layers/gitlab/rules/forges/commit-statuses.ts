@@ -90,6 +90,9 @@ export function overallStatus(all: readonly EventFacts[], now: Timestamp): Wante
     },
     ...(facts.awaitsPullRequest ? [waitingForPullRequest(facts)] : []),
   ]);
+  // An earlier push of this commit may have had other changes, and its jobs may still fail.
+  const earlier = all.filter((facts) => !latest.includes(facts) && isOfPush(facts.event) && !isAtRest(facts));
+  verdicts.push(...earlier.map((facts) => verdictOf(facts, now)).filter(({ state }) => state === 'pending'));
   const [first] = verdicts.toSorted((a, b) => b.weight - a.weight || STATES.indexOf(a.state) - STATES.indexOf(b.state));
   if (first === undefined) return null;
   const { state, description, page, weight } = first;

@@ -18,6 +18,8 @@ export interface RefFacts {
   readonly isRepeated: boolean;
   /** Whether the branch has moved on, and the event still needs its pipeline. */
   readonly isOvertaken?: boolean;
+  /** Whether the event delivers a push to a branch that has not had its own pipeline. */
+  readonly isUnseen?: boolean;
 }
 
 export type Judgement =
@@ -51,8 +53,8 @@ export function judgeEvent(event: EventWithRef, facts: RefFacts): Judgement {
   }
   // The comparison of refs has found this push before its delivery has arrived.
   if (head?.isDoubted && isDeliveredPush(event, head)) return { kind: 'accept' };
-  if (head?.wasDeleted && isCreation(event) && event.restartedBy === undefined) return { kind: 'accept' };
-  if (facts.isOvertaken && event.restartedBy !== undefined) return { kind: 'accept' };
+  if (runsAlthoughUnmoved(event, facts))
+    return followsUnknownPush(event, head) ? { kind: 'infer' } : { kind: 'accept' };
   if (head?.event && head.event !== event.id && !hasMoved(head, current)) {
     const reason = `the ${name} has not changed since an earlier event`;
     return { kind: 'end', stage: { kind: 'ignored', reason }, isRefGone: false };
@@ -63,6 +65,14 @@ export function judgeEvent(event: EventWithRef, facts: RefFacts): Judgement {
     return { kind: 'end', stage: { kind: 'ignored', reason }, isRefGone: false };
   }
   return followsUnknownPush(event, head) ? { kind: 'infer' } : { kind: 'accept' };
+}
+
+/** Returns whether an event needs a pipeline even if the head has its commit already. */
+function runsAlthoughUnmoved(event: EventWithRef, { head, isOvertaken, isUnseen }: RefFacts): boolean {
+  if (event.restartedBy !== undefined) return isOvertaken === true;
+  // Users delete a ref and push it again in order to start a new pipeline.
+  if (head?.wasDeleted && isCreation(event)) return true;
+  return isUnseen === true && head?.isDoubted !== true;
 }
 
 function followsUnknownPush(event: EventWithRef, head: RepositoryHead | undefined): boolean {

@@ -41,6 +41,8 @@ export interface RepositoryEvent {
   readonly hasInferred?: true;
   /** The result of `baseOfPush` when the event of a branch or tag was first accepted. */
   readonly before?: string;
+  /** How far its ref was trusted when the event was last accepted for a pipeline. */
+  readonly acceptedAs?: RefTrust;
   /** The log index at which the event was last accepted, or else received. It stays once its branch has gone on. */
   readonly sequence: number;
   /** The variables of a manual run. */

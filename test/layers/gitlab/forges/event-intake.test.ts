@@ -92,7 +92,7 @@ describe.each([false, true])('a branch with the protection %s', (isProtected) =>
       const due = new Map<number, Push[]>();
       for (let second = 0; second < 90; second += 1) {
         while (second < 70 && random() < 0.4) {
-          const push = branch.push(random() < 0.2 && !isProtected ? 'amend' : 'add');
+          const push = branch.push(random() < 0.2 ? 'amend' : 'add');
           pushes.push(push);
           due.getOrInsert(second + Math.floor(random() * 5), []).push(push);
           if (random() < 0.3) due.getOrInsert(second + Math.floor(random() * 20), []).push(push);
@@ -139,11 +139,72 @@ describe.each([false, true])('a branch with the protection %s', (isProtected) =>
   });
 });
 
-it('gives no protected pipeline to a commit that a force push has removed', async () => {
-  const branch = leader({ isProtected: true });
-  branch.deliver(branch.push(), branch.push('amend'));
+it('gives the last push its own pipeline, whichever deliveries before it are lost, late or repeated', async () => {
+  for (let seed = SEED; seed < SEED + randomRuns(150); seed += 1) {
+    const random = seeded(seed);
+    const below = (count: number) => Math.floor(random() * count);
+    const branch = leader();
+    const pushes = [branch.push()];
+    const earlier = () => pushes.map(([before]) => before).filter(Boolean)[below(pushes.length)] ?? 1;
+    const due = new Map<number, Push[]>();
+    for (let second = 0, count = 0; second < 60; second += 1) {
+      while (pushes.length < 6 && random() < 0.5) {
+        const [, current] = pushes.at(-1)!;
+        const target = earlier();
+        if (current === 0 || (target !== current && random() < 0.2)) pushes.push(branch.moveTo(target));
+        else pushes.push(pushes.length < 5 && random() < 0.25 ? branch.moveTo(0) : branch.push());
+      }
+      for (; count < pushes.length; count += 1) {
+        const copies = count === 5 ? 1 : below(3);
+        for (let copy = 0; copy < copies; copy += 1) due.getOrInsert(second + below(25), []).push(pushes[count]!);
+      }
+      branch.deliver(...(due.get(second) ?? []));
+      await branch.work();
+    }
+    await branch.work(UNTIL_COMPARED);
+    const accepted = branch.events().map(({ before, commit }) => `${before} ${commit}`);
+    expect(accepted, `seed ${seed}: ${JSON.stringify(pushes)}`).toContain(pushes[5]!.map(commitId).join(' '));
+    expect(branch.events().filter(({ stage }) => stage.kind === 'received')).toEqual([]);
+    expect(branch.prepared().at(-1)?.[1], `seed ${seed}: ${JSON.stringify(pushes)}`).toBe(pushes[5]![1]);
+  }
+});
+
+it.each([
+  ['its head', 2],
+  ['an older commit', 1],
+])('runs all jobs for a branch that has returned at %s and gone on', async (_, commit) => {
+  const branch = leader();
+  const first = branch.push();
+  branch.deliver(first);
+  await branch.work();
+  const pushes = [branch.moveTo(0), branch.moveTo(commit), branch.push()];
+  branch.deliver(...pushes);
   await branch.work(UNTIL_COMPARED);
-  expect(branch.prepared()).toEqual([[1, 3]]);
+  expect(branch.prepared()).toEqual([first, ...pushes.slice(1)]);
+});
+
+it('counts all files of a branch as changed if only the delivery of its return is lost', async () => {
+  const branch = leader();
+  branch.push();
+  const deletion = branch.moveTo(0);
+  branch.moveTo(2);
+  branch.deliver(deletion);
+  await branch.work(UNTIL_COMPARED);
+  expect(branch.prepared()).toEqual([[0, 2]]);
+});
+
+it('keeps a push that waits for room although its branch leaves its commit and returns', async () => {
+  const branch = leader();
+  branch.replica.local(setProject('default', { limits: { queued: 1 } }), submit(1));
+  const pushes = [];
+  for (const move of [() => branch.push(), () => branch.push(), () => branch.moveTo(2)]) {
+    pushes.push(move());
+    branch.deliver(pushes.at(-1)!);
+    await branch.work(UNTIL_COMPARED);
+  }
+  branch.replica.local(setProject('default', { limits: { queued: 10 } }));
+  await branch.work(UNTIL_COMPARED);
+  expect(branch.prepared()).toEqual(pushes);
 });
 
 it('asks for approval if a protected branch has lost commits without a delivery, although the next push has one', async () => {
@@ -170,11 +231,11 @@ it('counts a push from where it has begun, although the force push before it has
 
 it('takes the repeated deliveries of a deletion and a creation for no push that a branch has left behind', async () => {
   const branch = leader({ isProtected: true });
-  const pushes = [branch.push()];
-  branch.deliver(...pushes, [2, 0]);
+  const pushes = [branch.moveTo(0), branch.moveTo(1), branch.push()].slice(1);
+  branch.deliver([1, 0], ...pushes, [1, 0]);
   await branch.work();
   pushes.push(branch.push());
-  branch.deliver([0, 1], pushes[1]!);
+  branch.deliver(pushes[0]!, pushes[2]!);
   await branch.work(UNTIL_COMPARED);
   expect(branch.prepared()).toEqual(pushes);
 });
@@ -190,6 +251,7 @@ it.each([true, false])(
     await branch.work(UNTIL_COMPARED);
     const run = branch.replica.state.of(GitlabTables).repositoryEvents.get(REPOSITORY_COMMANDS.runRepository.event)!;
     expect(run.stage.kind).toBe('preparing');
+    expect(branch.replica.state.jobs.get(run.job!)?.spec.dependsOn).toHaveLength(1);
     const accepted = branch.events().filter(({ stage }) => stage.kind === 'preparing');
     expect(accepted.map(({ sequence }) => sequence < run.sequence)).toEqual(isDelivered ? [true, true] : [true]);
   },
@@ -230,8 +292,8 @@ it('prepares the pushes of a branch one after the other, also for a new owner', 
   expect(jobs.map(({ spec }) => spec.dependsOn)).toEqual([undefined, ...earlier]);
 });
 
-it('keeps the pushes pending and in order while the queue is full', async () => {
-  const branch = leader();
+it.each([false, true])('keeps the pushes pending and in order while the queue is full (%s)', async (isProtected) => {
+  const branch = leader({ isProtected });
   branch.replica.local(setProject('default', { limits: { queued: 1 } }), submit(1));
   const pushes = [];
   for (let round = 0; round < 3; round += 1) {

@@ -38,6 +38,11 @@ describe('the status of a commit', () => {
   it.each([
     ['a failure beside a success', [ran(BRANCH, 'failed'), ran(REQUEST, 'success')], 'failure'],
     ['a success beside a running pipeline', [ran(BRANCH, 'success'), ran(REQUEST, 'running')], 'pending'],
+    [
+      'a success after a push of the same commit that still runs',
+      [ran(BRANCH, 'running'), ran(BRANCH, 'success')],
+      'pending',
+    ],
     ['a tested push whose pull request has no jobs', [ran(BRANCH, 'success'), withoutJobs(REQUEST)], 'success'],
     [
       'a pull request without jobs beside another branch',
