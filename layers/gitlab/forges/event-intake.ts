@@ -27,7 +27,7 @@ import { BRANCHES_AND_TAGS, compareRefs, isChangedTag, whyTagsAreSkipped, withPu
 import { FORGE_TIMES, type ForgeContext } from './forge-context.ts';
 import { lookAtRef, type SeenRef } from './look-at-ref.ts';
 import { OutsideFailure } from './outside-requests.ts';
-import { isOvertakenPush } from './overtaken-push.ts';
+import { asOfPush, isOvertakenPush } from './overtaken-push.ts';
 import { Pause } from './pause.ts';
 
 /** GitLab names at most this many merge requests in `CI_OPEN_MERGE_REQUESTS`. */
@@ -164,7 +164,7 @@ export class EventIntake {
     const present = await lookAtRef(forge, repository, event, signal);
     if (present !== null && this.#delayRun(event, present)) return;
     const isOvertaken = present !== null && (await isOvertakenPush(replica.state, forge, event, present, signal));
-    const seen = isOvertaken && event.commit !== null ? { ...present, position: { commit: event.commit } } : present;
+    const seen = isOvertaken ? asOfPush(present, event) : present;
     const ofCommit = repositoryEvents.by.commit.of(commitKey(event)).from();
     const previous = repositoryEvents.get(head?.event ?? '');
     const isProtectedBranch = seen?.trust === 'protected' && parseRef(event.ref).kind === 'branch';

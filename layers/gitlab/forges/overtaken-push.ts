@@ -17,17 +17,12 @@ export async function isOvertakenPush(
   state: ClusterState,
   forge: Pick<ForgeClient, 'contains'>,
   event: EventWithRef,
-  { position: { commit: current }, trust }: SeenRef,
+  { position: { commit: current } }: SeenRef,
   signal: AbortSignal,
 ): Promise<boolean> {
   const { commit } = event;
   if (!isBranchEvent(event) || commit === null) return false;
-  if (event.restartedBy !== undefined) {
-    if (!canRestartBehind(state, event, current)) return false;
-    // A commit that was pushed before its branch was protected must still be part of that.
-    if (trust !== 'protected' || event.acceptedAs === 'protected' || commit === current) return true;
-    return await forge.contains(current, commit, signal);
-  }
+  if (event.restartedBy !== undefined) return canRestartBehind(state, event, current);
   const head = state.of(GitlabTables).repositoryHeads.get(headKey(event));
   // Pushes that have led back to the head cannot be distinguished from old deliveries.
   if (commit === current || head?.commit === current) return false;
@@ -39,6 +34,13 @@ export async function isOvertakenPush(
   if (head === undefined || beginsAtHead(event, head)) return true;
   const hasRun = all.some((other) => other.commit === commit && wasAccepted(other));
   return !hasRun && head.commit !== commit && !(await forge.contains(head.commit, commit, signal));
+}
+
+/** Returns what the forge would have said about the branch after an overtaken push. */
+export function asOfPush(present: SeenRef, { commit, acceptedAs }: EventWithRef): SeenRef {
+  if (commit === null || commit === present.position.commit) return present;
+  // A maintainer who protects a branch has seen its present commit, but perhaps not one that it has reverted.
+  return { ...present, position: { commit }, ...(acceptedAs === 'unprotected' && { trust: acceptedAs }) };
 }
 
 /** Returns whether a restarted push is no longer the last one, and can get its pipeline before those of the later ones. */

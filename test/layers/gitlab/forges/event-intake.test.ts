@@ -49,6 +49,7 @@ function leader({ ref = 'refs/heads/main', isProtected = false } = {}) {
     replica,
     events,
     moveTo,
+    protect: () => void (isProtected = true),
     /** Pushes a new commit. With `amend`, it replaces the last one. */
     push(mode: 'add' | 'amend' = 'add') {
       parents.set(parents.size + 1, mode === 'add' ? current : parents.get(current)!);
@@ -308,6 +309,17 @@ it.each([false, true])('keeps the pushes pending and in order while the queue is
   branch.replica.local(setProject('default', { limits: { queued: 10 } }));
   await branch.work(UNTIL_COMPARED);
   expect(branch.prepared()).toEqual(pushes);
+});
+
+it('gives no protected pipeline to a push that has waited since before the protection of its branch', async () => {
+  const branch = leader();
+  branch.replica.local(setProject('default', { limits: { queued: 1 } }), submit(1));
+  branch.deliver(branch.push(), branch.push());
+  await branch.work(UNTIL_COMPARED);
+  branch.protect();
+  branch.replica.local(setProject('default', { limits: { queued: 10 } }));
+  await branch.work(UNTIL_COMPARED);
+  expect(branch.events().map(({ stage }) => stage)).toMatchObject([{ trust: 'unprotected' }, { trust: 'protected' }]);
 });
 
 it('ends all waiting pushes of a deleted branch', async () => {
