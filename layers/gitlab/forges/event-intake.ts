@@ -123,11 +123,15 @@ export class EventIntake {
 
   #awaitsHead(run: EventWithRef): boolean {
     const wait = this.#waitingRuns.get(run.id);
-    const head = this.#tables.repositoryHeads.get(headKey(run));
-    return wait !== undefined && wait.commit !== head?.commit && this.#context.monotonicNow() < wait.until;
+    if (wait === undefined || this.#context.monotonicNow() >= wait.until) return false;
+    const { repositoryHeads, repositoryEvents } = this.#tables;
+    const pushes = repositoryEvents.by.awaitingPipeline.of(headKey(run)).from();
+    return (
+      wait.commit !== repositoryHeads.get(headKey(run))?.commit || pushes.some(({ stage }) => stage.kind === 'received')
+    );
   }
 
-  /** Makes a manual run wait while its branch is ahead of the head, and returns whether it does. */
+  /** Makes a manual run wait until the pushes before its commit are being prepared, and returns whether it does. */
   #delayRun(run: EventWithRef, { position: { commit } }: SeenRef): boolean {
     if (isOfForge(run) || parseRef(run.ref).kind !== 'branch') return false;
     const until = this.#waitingRuns.get(run.id)?.until ?? this.#context.monotonicNow() + 2 * FORGE_TIMES.deliveryMs;
@@ -164,9 +168,9 @@ export class EventIntake {
     const present = await lookAtRef(forge, repository, event, signal);
     if (present !== null && this.#delayRun(event, present)) return;
     const isOvertaken = present !== null && (await isOvertakenPush(replica.state, forge, event, present, signal));
-    const seen = isOvertaken ? asOfPush(present, event) : present;
-    const ofCommit = repositoryEvents.by.commit.of(commitKey(event)).from();
     const previous = repositoryEvents.get(head?.event ?? '');
+    const seen = isOvertaken ? await asOfPush(forge, present, event, previous, signal) : present;
+    const ofCommit = repositoryEvents.by.commit.of(commitKey(event)).from();
     const isProtectedBranch = seen?.trust === 'protected' && parseRef(event.ref).kind === 'branch';
     // A manual run can come before the comparison of refs has noticed that the branch has lost commits.
     const mayBeRewound =
@@ -296,7 +300,7 @@ export class EventIntake {
     if (isDeliveredPush(event, head)) return false;
     if (head?.isDoubted) return true;
     if (head?.commit === commit) return false;
-    if (head !== undefined)
+    if (head !== undefined && !head.wasDeleted)
       return !(await this.#context.forges.clientOf(repository).contains(commit, head.commit, signal));
     // Gitea lets every writer rename a branch to a protected name, and then delivers no push.
     if (parseRef(event.ref).kind === 'branch') return true;

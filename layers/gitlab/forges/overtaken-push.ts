@@ -1,7 +1,7 @@
 import type { ClusterState } from '../../../src/state/index.ts';
 import { beginsAtHead, isBranchEvent, isUnseenPush } from '../rules/forges/branch-pushes.ts';
 import { headKey } from '../rules/forges/repository.ts';
-import { type EventWithRef, wasAccepted } from '../rules/forges/repository-event.ts';
+import { type EventWithRef, type RepositoryEvent, wasAccepted } from '../rules/forges/repository-event.ts';
 import { eventsOfRef } from '../state/repository-events.ts';
 import { GitlabTables } from '../state/tables.ts';
 import type { ForgeClient } from './forge-client.ts';
@@ -36,11 +36,27 @@ export async function isOvertakenPush(
   return !hasRun && head.commit !== commit && !(await forge.contains(head.commit, commit, signal));
 }
 
-/** Returns what the forge would have said about the branch after an overtaken push. */
-export function asOfPush(present: SeenRef, { commit, acceptedAs }: EventWithRef): SeenRef {
-  if (commit === null || commit === present.position.commit) return present;
-  // A maintainer who protects a branch has seen its present commit, but perhaps not one that it has reverted.
-  return { ...present, position: { commit }, ...(acceptedAs === 'unprotected' && { trust: acceptedAs }) };
+/**
+ * Returns what the forge would have said about the branch after an overtaken push. A maintainer who protects a branch has
+ * seen its present commit, but perhaps not one that it has reverted or lost. So such a push is protected only if the
+ * branch was before, or if that is unknown and the branch still contains it.
+ * @param previous the event of the branch's head
+ * @throws OutsideFailure
+ */
+export async function asOfPush(
+  forge: Pick<ForgeClient, 'contains'>,
+  present: SeenRef,
+  { commit, acceptedAs }: EventWithRef,
+  previous: RepositoryEvent | undefined,
+  signal: AbortSignal,
+): Promise<SeenRef> {
+  const { commit: current } = present.position;
+  if (commit === null || commit === current) return present;
+  const earlier = acceptedAs ?? previous?.acceptedAs;
+  const isProtected =
+    present.trust === 'protected' &&
+    (earlier === undefined ? await forge.contains(current, commit, signal) : earlier === 'protected');
+  return { ...present, position: { commit }, trust: isProtected ? 'protected' : 'unprotected' };
 }
 
 /** Returns whether a restarted push is no longer the last one, and can get its pipeline before those of the later ones. */

@@ -1,4 +1,4 @@
-import { createHmac, timingSafeEqual } from 'node:crypto';
+import { createHmac, hash, timingSafeEqual } from 'node:crypto';
 import { z } from 'zod';
 import { newId } from '../../../node/platform/new-id.ts';
 import { RateLimiter } from '../../../node/platform/rate-limiter.ts';
@@ -38,7 +38,7 @@ export function webhookRoute({ replica, forges, monotonicNow }: ForgeContext): H
   const deliveries = new RateLimiter(monotonicNow, rate);
   const refusals = new RateLimiter(monotonicNow, REFUSALS);
 
-  async function store({ id }: Repository, delivery: WebhookDelivery): Promise<void> {
+  async function store({ id }: Repository, delivery: WebhookDelivery & { readonly digest?: string }): Promise<void> {
     const command = { kind: 'receiveRepositoryEvent', id, event: newId(), cause: 'delivery', ...delivery } as const;
     throwIfRefused(await replica.propose(SYSTEM, [command]));
   }
@@ -58,7 +58,8 @@ export function webhookRoute({ replica, forges, monotonicNow }: ForgeContext): H
     if (deliveries.tryAcquire(id) > 0)
       throw new Rejection('tooManyRequests', 'the repository sends too many deliveries', { limit });
     const kind = String(headers['x-github-event']);
-    await store(repository, readDelivery(kind, body.toString(), nameOfRepository(repository)));
+    const delivery = readDelivery(kind, body.toString(), nameOfRepository(repository));
+    await store(repository, { ...delivery, ...(kind !== 'pull_request' && { digest: hash('sha256', body) }) });
     return { kind: 'empty', status: 202 };
   });
 }

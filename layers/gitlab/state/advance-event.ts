@@ -18,11 +18,10 @@ import { unreachable } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { isRefusal, type Refusal, refuse } from '../../../src/base/refusal.ts';
 import { shorten } from '../../../src/base/text.ts';
-import type { Timestamp } from '../../../src/base/time.ts';
 import { REF_TRUSTS } from '../../../src/jobs/ref-trust.ts';
 import { type ChangeSet, type ClusterState, type CommandResult, identify, limitJob } from '../../../src/state/index.ts';
 import { defineLogCommand, DONE, isSpec, permit, refuseMoreJobs, submit, submitAs } from '../../../src/state/layer.ts';
-import { isBranchEvent, noCommitLike } from '../rules/forges/branch-pushes.ts';
+import { isBranchEvent } from '../rules/forges/branch-pushes.ts';
 import {
   COMMIT_ID,
   headKey,
@@ -47,9 +46,6 @@ import { OWNER_ENDED } from './repository-problem.ts';
 import { findRepository, POSITION_FIELDS, refuseMoreRefs } from './repository-commands.ts';
 
 // The leader's steps for an event. rules/forges/repository-event.ts has an overview.
-
-/** How long after the comparison of refs has found a change its deliveries are still expected. */
-const LATE_DELIVERY_MS = 60_000;
 
 const ACCEPTED_FIELDS = {
   position: shape(POSITION_FIELDS),
@@ -99,7 +95,7 @@ export const advanceRepositoryEvent = defineLogCommand({
           for (const other of repositoryEvents.by.awaitingPipeline.of(headKey(head)).from().toArray())
             if (other.id !== id) abandonEvent(changes, other, step.stage.reason);
           endApprovalOfBranch(changes, head);
-        } else if (event.isDeletion && head !== undefined && !hasFoundReturn(waiting, changes.now.at))
+        } else if (event.isDeletion && head !== undefined && !hasFoundTag(waiting))
           changes.put(repositoryHeads, headKey(head), { ...head, wasDeleted: true });
         // The failure of a ref that is gone may no longer count. A delivery for a change that is already known may come
         // from a forge that was restored with older statuses.
@@ -118,10 +114,9 @@ export const advanceRepositoryEvent = defineLogCommand({
   },
 });
 
-/** Returns whether the comparison of refs has just found a ref at another commit, which may be its return. */
-function hasFoundReturn(event: RepositoryEvent | undefined, now: Timestamp): boolean {
-  if (event?.cause !== 'poll' || event.before === undefined) return false;
-  return event.before !== noCommitLike(event.before) && now < event.createdAt + LATE_DELIVERY_MS;
+/** Returns whether the comparison of refs has found a tag, so that the deliveries of its deletion and return are late. */
+function hasFoundTag(event: RepositoryEvent | undefined): boolean {
+  return event?.cause === 'poll' && parseRef(event.ref ?? '').kind === 'tag';
 }
 
 /** The backlog has no limit for this, because each delivery adds at most one event. */

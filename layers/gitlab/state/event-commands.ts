@@ -30,6 +30,7 @@ import { COMMIT_ID, FULL_REF, headKey, parseRef } from '../rules/forges/reposito
 import { hasStatus, type RepositoryEvent, wasAccepted } from '../rules/forges/repository-event.ts';
 import { GitlabTables } from './tables.ts';
 import {
+  checkStatusesAgain,
   findEvent,
   pipelinesOfProtectedRefs,
   preparingAsProtected,
@@ -43,7 +44,7 @@ import { findRepository, projectsOfRepository } from './repository-commands.ts';
 
 type NewEvent = Pick<
   RepositoryEvent,
-  'id' | 'cause' | 'ref' | 'commit' | 'pushedFrom' | 'isDeletion' | 'stage' | 'variables'
+  'id' | 'cause' | 'ref' | 'commit' | 'pushedFrom' | 'isDeletion' | 'digest' | 'stage' | 'variables'
 >;
 
 /** Stores a delivery, or a change of a ref that the leader has found. */
@@ -58,17 +59,27 @@ export const receiveRepositoryEvent = defineLogCommand({
     commit: orNull(matching(COMMIT_ID)),
     pushedFrom: optional(matching(COMMIT_ID)),
     isDeletion: optional(oneOf(true)),
+    digest: optional(isKeyPart),
     /** Why the event starts nothing, if that is already known. */
     ignored: optional(isName),
   },
   feature: 'repositories',
   scope: null,
   system: 'may',
-  apply(changes, { id, event, cause, ref, commit, pushedFrom, isDeletion, ...command }) {
-    const ignored = command.ignored ?? (ref === null ? 'it names no ref' : undefined);
+  apply(changes, { id, event, cause, ref, commit, pushedFrom, isDeletion, digest, ...command }) {
+    const { repositoryEvents } = changes.state.of(GitlabTables);
+    const [original] = digest === undefined ? [] : repositoryEvents.by.digest.of(`${id} ${digest}`).from();
+    // The forge may have been restored with older statuses.
+    checkStatusesAgain(changes, original);
+    const repetition = original && 'it repeats an earlier delivery';
+    const ignored = command.ignored ?? (ref === null ? 'it names no ref' : repetition);
     const stage =
       ignored === undefined ? ({ kind: 'received' } as const) : ({ kind: 'ignored', reason: ignored } as const);
-    const ofPush = { ...(pushedFrom && { pushedFrom }), ...(isDeletion && { isDeletion }) };
+    const ofPush = {
+      ...(pushedFrom && { pushedFrom }),
+      ...(isDeletion && { isDeletion }),
+      ...(digest && !original && { digest }),
+    };
     return addEvent(changes, id, { id: event, cause, ref, commit, ...ofPush, stage });
   },
 });

@@ -73,6 +73,10 @@ const EVENT_INDEXES = {
   past: eventsWhere(isPast),
   unreported: eventsWhere(({ isReported }) => !isReported),
   ref: eventsOfRefWhere(isOfForge),
+  digest: {
+    termOf: ({ repository, ref, digest }) => (ref !== null && digest !== undefined ? `${repository} ${digest}` : null),
+    compare: BY_ARRIVAL,
+  },
   awaitingPipeline: eventsOfRefWhere(awaitsPipeline),
   /** The events that count for the statuses of a commit. */
   commit: { termOf: (event) => (hasStatus(event) ? commitKey(event) : null), compare: BY_ACCEPTANCE },

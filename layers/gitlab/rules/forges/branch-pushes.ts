@@ -1,12 +1,12 @@
 import { parseRef, type RepositoryHead } from './repository.ts';
-import { type EventWithRef, isOfForge, type RepositoryEvent } from './repository-event.ts';
+import { type EventWithRef, isOfForge, type RepositoryEvent, wasAccepted } from './repository-event.ts';
 
 // `rules:changes` selects jobs by the changes of one push. Two pushes that are taken for one get other jobs, and so does
 // a push that replaces another. So each push to a branch gets its own pipeline, as in GitLab, even if the branch has
 // moved on before the cluster learns of it. The branch's head follows the pushes one by one:
 //
-// - A delivered push counts from where its delivery says, and runs unless an event has had the same two commits. If
-//   the branch has left it behind, `overtaken-push.ts` also checks that it is not older than the head.
+// - A delivered push counts from where its delivery says. A repeated delivery has a known `digest`, and starts nothing.
+//   If the branch has left a push behind, `overtaken-push.ts` checks that it is not older than the head.
 // - An event that does not begin at the head waits a while for the missing deliveries.
 // - An inferred push says only that the branch has been at a commit, and counts from the head. It comes from the
 //   comparison of refs, from a pull request, or from a delivery that has waited in vain. So pushes whose deliveries are
@@ -14,7 +14,7 @@ import { type EventWithRef, isOfForge, type RepositoryEvent } from './repository
 // - A manual run waits for the head too, or the pushes before its commit would count as newer.
 // - The jobs that prepare the pipelines of a branch depend on each other, so the pipelines begin in the same order.
 
-type Head = Pick<RepositoryHead, 'commit' | 'wasDeleted'>;
+type Head = Pick<RepositoryHead, 'commit' | 'isDoubted' | 'wasDeleted'>;
 
 /** Returns what git and GitLab write for the commit before a ref's first push. */
 export function noCommitLike(commit: string): string {
@@ -47,9 +47,11 @@ export function nextOfBranch(
   overdue: ReadonlySet<EventWithRef>,
 ): EventWithRef | undefined {
   const fresh = received.filter(({ restartedBy }) => restartedBy === undefined);
-  // The return of a deleted branch waits for the delivery of its deletion, even at the same commit.
+  // Even a push to the head's commit waits, because it may undo one that is still to come.
+  const isAtHead = ({ commit, pushedFrom }: EventWithRef): boolean =>
+    commit === head?.commit && (pushedFrom === undefined || head.isDoubted === true);
   const needsNoWait = (event: EventWithRef): boolean =>
-    event.commit === null || beginsAtHead(event, head) || (event.commit === head?.commit && !isCreation(event));
+    event.commit === null || beginsAtHead(event, head) || isAtHead(event);
   // A delivered push says more than an inferred one, so it comes first.
   const pushes = fresh.filter(({ pushedFrom }) => pushedFrom !== undefined);
   const due = (pushes.length > 0 ? pushes : fresh).find((event) => overdue.has(event));
@@ -72,12 +74,13 @@ function firstOfChain(last: EventWithRef, events: readonly EventWithRef[]): Even
 }
 
 /**
- * Returns whether an event delivers a push to a branch that has not had its own pipeline.
+ * Returns whether an event delivers a push to a branch, and the cluster has not already inferred exactly that push.
  * @param all the events of the branch
  */
 export function isUnseenPush(event: EventWithRef, all: readonly RepositoryEvent[]): boolean {
   if (!isBranchEvent(event) || event.pushedFrom === undefined || event.restartedBy !== undefined) return false;
-  return !all.some(({ before, commit }) => before === event.pushedFrom && commit === event.commit);
+  const last = all.findLast((other) => wasAccepted(other) && other.commit === event.commit);
+  return last === undefined || last.pushedFrom !== undefined || last.before !== event.pushedFrom;
 }
 
 /**
@@ -87,14 +90,13 @@ export function isUnseenPush(event: EventWithRef, all: readonly RepositoryEvent[
 export function baseOfPush(
   event: Pick<RepositoryEvent, 'before' | 'pushedFrom'>,
   commit: string,
-  head: Pick<RepositoryHead, 'commit' | 'isDoubted' | 'wasDeleted'> | undefined,
+  head: Head | undefined,
   previous: Pick<RepositoryEvent, 'before' | 'stage'> | undefined,
 ): string {
-  const given = event.before ?? event.pushedFrom;
-  if (given !== undefined) return given;
-  if (head === undefined || head.wasDeleted) return noCommitLike(commit);
+  if (event.before !== undefined) return event.before;
   // A push that still waits for approval gets no pipeline once another one follows it.
-  const replacesDoubted = head.isDoubted && previous?.stage.kind === 'needsApproval';
-  const base = replacesDoubted ? previous.before : head.commit;
+  const replacesDoubted = head?.isDoubted === true && previous?.stage.kind === 'needsApproval' && !isCreation(event);
+  const known = head?.wasDeleted ? undefined : head?.commit;
+  const base = replacesDoubted ? previous.before : (event.pushedFrom ?? known);
   return base === undefined || base === commit ? noCommitLike(commit) : base;
 }

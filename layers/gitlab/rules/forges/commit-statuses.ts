@@ -194,12 +194,12 @@ function withForgottenFailure(wanted: readonly WantedStatus[], shown: readonly S
   );
 }
 
-/** An event without jobs does not replace a pipeline that has not passed. */
+/** An event without jobs does not replace a pipeline, except one that has passed for what a pull request was before. */
 function latestOfEachRef(all: readonly EventFacts[]): readonly EventFacts[] {
   return Array.from(Map.groupBy(all, ({ event }) => event.ref).values()).flatMap((ofRef) => {
     const tested = ofRef.findLast((facts) => facts.pipeline !== undefined && hasJobs(facts));
-    const isKept = tested !== undefined && tested.pipeline?.status !== 'success' && !ofRef.slice(-1).some(hasJobs);
-    return isKept ? [tested] : ofRef.slice(-1);
+    if (tested === undefined || ofRef.slice(-1).some(hasJobs)) return ofRef.slice(-1);
+    return isOfPush(tested.event) || tested.pipeline?.status !== 'success' ? [tested] : ofRef.slice(-1);
   });
 }
 

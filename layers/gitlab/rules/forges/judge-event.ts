@@ -18,7 +18,7 @@ export interface RefFacts {
   readonly isRepeated: boolean;
   /** Whether the branch has moved on, and the event still needs its pipeline. */
   readonly isOvertaken?: boolean;
-  /** Whether the event delivers a push to a branch that has not had its own pipeline. */
+  /** Whether the event delivers a push to a branch that the cluster has not already inferred. */
   readonly isUnseen?: boolean;
 }
 

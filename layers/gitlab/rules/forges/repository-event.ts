@@ -35,6 +35,11 @@ export interface RepositoryEvent {
   readonly commit: string | null;
   /** The commit from which the delivery says that its ref was pushed. */
   readonly pushedFrom?: string;
+  /**
+   * The digest of the body of a push's or deletion's delivery. A repeated delivery has the same one, although Gitea gives
+   * it a new id. Another push between the same commits has not, because the body has the time of the last change.
+   */
+  readonly digest?: string;
   /** Set if the delivery says that its branch or tag was deleted. */
   readonly isDeletion?: true;
   /** Set once the leader has inferred the push that leads to `pushedFrom`. */

@@ -27,6 +27,7 @@ function leader({ ref = 'refs/heads/main', isProtected = false } = {}) {
   let current = 1;
   let now = 0;
   let deliveries = 0;
+  const digests = new Map<Push, number>();
   const forge = {
     listRefs: async () => ({ commits: new Map(current === 0 ? [] : [[ref, commitId(current)]]), defaultBranch: null }),
     isProtected: async () => isProtected,
@@ -56,12 +57,19 @@ function leader({ ref = 'refs/heads/main', isProtected = false } = {}) {
       return moveTo(parents.size);
     },
     deliver(...pushes: readonly Push[]) {
-      for (const [before, after] of pushes) {
+      for (const push of pushes) {
+        const [before, after] = push;
+        const digest = `digest${digests.getOrInsert(push, digests.size)}`;
         const body = { repository: { full_name: 'team/app' }, ref, before: commitId(before), after: commitId(after) };
         const delivery = readDelivery('push', JSON.stringify(body), 'team/app');
         deliveries += 1;
         replica.at += 1;
-        replica.system({ ...REPOSITORY_COMMANDS.receiveRepositoryEvent, event: `delivery${deliveries}`, ...delivery });
+        replica.system({
+          ...REPOSITORY_COMMANDS.receiveRepositoryEvent,
+          event: `delivery${deliveries}`,
+          ...delivery,
+          digest,
+        });
       }
     },
     async work(seconds = 1) {
@@ -89,7 +97,9 @@ describe.each([false, true])('a branch with the protection %s', (isProtected) =>
     for (let seed = SEED; seed < SEED + randomRuns(15); seed += 1) {
       const random = seeded(seed);
       const branch = leader({ isProtected });
-      const pushes: Push[] = [];
+      const pushes: Push[] = [branch.push()];
+      branch.deliver(...pushes);
+      await branch.work();
       const due = new Map<number, Push[]>();
       for (let second = 0; second < 90; second += 1) {
         while (second < 70 && random() < 0.4) {
@@ -216,7 +226,11 @@ it('asks for approval if a protected branch has lost commits without a delivery,
   branch.deliver(branch.push());
   await branch.work(UNTIL_COMPARED);
   expect(branch.prepared()).toEqual([[1, 2]]);
-  expect(branch.events().at(-1)).toMatchObject({ commit: commitId(4), stage: { kind: 'needsApproval' } });
+  expect(branch.events().at(-1)).toMatchObject({
+    before: commitId(2),
+    commit: commitId(4),
+    stage: { kind: 'needsApproval' },
+  });
 });
 
 it('counts a push from where it has begun, although the force push before it has no delivery', async () => {
@@ -320,6 +334,46 @@ it('gives no protected pipeline to a push that has waited since before the prote
   branch.replica.local(setProject('default', { limits: { queued: 10 } }));
   await branch.work(UNTIL_COMPARED);
   expect(branch.events().map(({ stage }) => stage)).toMatchObject([{ trust: 'unprotected' }, { trust: 'protected' }]);
+});
+
+it.each([
+  ['in order', [0, 1, 2, 3, 4]],
+  ['swapped', [1, 0, 2, 3, 4]],
+])('runs each push of a branch that goes back and forth, with deliveries %s', async (_, order) => {
+  const branch = leader();
+  const pushes = [branch.push(), branch.moveTo(1), branch.moveTo(2), branch.moveTo(1), branch.push()];
+  for (const at of order) {
+    branch.deliver(pushes[at]!);
+    await branch.work();
+  }
+  await branch.work(UNTIL_COMPARED);
+  expect(branch.prepared()).toEqual(pushes);
+});
+
+it.each([true, false])(
+  'does not protect a commit that was removed before the protection (known: %s)',
+  async (isKnown) => {
+    const branch = leader();
+    if (isKnown) branch.deliver(branch.push());
+    await branch.work();
+    branch.deliver(branch.push(), branch.push('amend'));
+    branch.protect();
+    await branch.work(UNTIL_COMPARED);
+    expect(
+      branch
+        .events()
+        .slice(-2)
+        .map(({ stage }) => stage),
+    ).toMatchObject([{ trust: 'unprotected' }, { trust: 'protected' }]);
+  },
+);
+
+it('asks for approval if a protected branch is back after its deletion without a delivery', async () => {
+  const branch = leader({ isProtected: true });
+  branch.push();
+  branch.deliver([1, 0]);
+  await branch.work(UNTIL_COMPARED);
+  expect(branch.events().at(-1)?.stage.kind).toBe('needsApproval');
 });
 
 it('ends all waiting pushes of a deleted branch', async () => {

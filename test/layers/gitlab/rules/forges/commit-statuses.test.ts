@@ -43,6 +43,11 @@ describe('the status of a commit', () => {
       [ran(BRANCH, 'running'), ran(BRANCH, 'success')],
       'pending',
     ],
+    [
+      'a success before a push of the same commit without jobs',
+      [ran(BRANCH, 'success'), withoutJobs(BRANCH)],
+      'success',
+    ],
     ['a tested push whose pull request has no jobs', [ran(BRANCH, 'success'), withoutJobs(REQUEST)], 'success'],
     [
       'a pull request without jobs beside another branch',
