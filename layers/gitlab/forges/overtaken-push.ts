@@ -1,5 +1,5 @@
 import type { ClusterState } from '../../../src/state/index.ts';
-import { beginsAtHead, isBranchEvent, isUnseenPush } from '../rules/forges/branch-pushes.ts';
+import { beginsAtHead, isBranchEvent, isCreation, isUnseenPush } from '../rules/forges/branch-pushes.ts';
 import { headKey } from '../rules/forges/repository.ts';
 import { type EventWithRef, type RepositoryEvent, wasAccepted } from '../rules/forges/repository-event.ts';
 import { eventsOfRef } from '../state/repository-events.ts';
@@ -32,6 +32,9 @@ export async function isOvertakenPush(
   if (waiting.some(({ hasInferred, pushedFrom }) => hasInferred && pushedFrom === commit)) return true;
   if (event.pushedFrom !== undefined && !isUnseenPush(event, all)) return false;
   if (head === undefined || beginsAtHead(event, head)) return true;
+  // The delivery of the deletion is lost, unless this one is late for a branch that the cluster has found by itself.
+  if (isCreation(event))
+    return !all.some(({ pushedFrom, before }) => pushedFrom === undefined && before === event.pushedFrom);
   const hasRun = all.some((other) => other.commit === commit && wasAccepted(other));
   return !hasRun && head.commit !== commit && !(await forge.contains(head.commit, commit, signal));
 }

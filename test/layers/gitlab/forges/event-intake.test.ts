@@ -50,7 +50,7 @@ function leader({ ref = 'refs/heads/main', isProtected = false } = {}) {
     replica,
     events,
     moveTo,
-    protect: () => void (isProtected = true),
+    protect: () => void (forge.isProtected = async () => true),
     /** Pushes a new commit. With `amend`, it replaces the last one. */
     push(mode: 'add' | 'amend' = 'add') {
       parents.set(parents.size + 1, mode === 'add' ? current : parents.get(current)!);
@@ -181,15 +181,16 @@ it('gives the last push its own pipeline, whichever deliveries before it are los
 });
 
 it.each([
-  ['its head', 2],
-  ['an older commit', 1],
-])('runs all jobs for a branch that has returned at %s and gone on', async (_, commit) => {
+  ['its head', 2, 0],
+  ['an older commit', 1, 0],
+  ['an older commit without the delivery of its deletion', 1, 1],
+])('runs all jobs for a branch that has returned at %s and gone on', async (_, commit, lost) => {
   const branch = leader();
   const first = branch.push();
   branch.deliver(first);
   await branch.work();
   const pushes = [branch.moveTo(0), branch.moveTo(commit), branch.push()];
-  branch.deliver(...pushes);
+  branch.deliver(...pushes.slice(lost));
   await branch.work(UNTIL_COMPARED);
   expect(branch.prepared()).toEqual([first, ...pushes.slice(1)]);
 });
