@@ -33,6 +33,9 @@ import { Pause } from './pause.ts';
 /** GitLab names at most this many merge requests in `CI_OPEN_MERGE_REQUESTS`. */
 const OPEN_REQUESTS_NAMED = 4;
 
+/** How often a manual run waits for the head of its branch. A steady stream of pushes must not hold it up for ever. */
+const RUN_DELAYS = 3;
+
 /** Takes the events of one repository up to their pipelines, one at a time. repository-event.ts has an overview. */
 export class EventIntake {
   readonly #context: ForgeContext;
@@ -42,8 +45,8 @@ export class EventIntake {
   readonly #failing = new Map<string, Pause>();
   /** Until when each event of a branch waits for missing deliveries. */
   readonly #waitsUntil = new Map<string, number>();
-  /** The manual runs that wait until the head of their branch has reached a commit. */
-  readonly #waitingRuns = new Map<string, { readonly commit: string; readonly until: number }>();
+  /** How often each manual run has found its branch ahead of the head. */
+  readonly #delayedRuns = new Map<string, number>();
   /** When all refs are next compared with the forge. A new leader does that at once. */
   #pollAt = -Infinity;
   #pollTriedAt: number;
@@ -84,7 +87,7 @@ export class EventIntake {
           this.#pollAt = monotonicNow() + FORGE_TIMES.pollMs;
         }
         this.#pause.reset();
-        for (const ofEvents of [this.#failing, this.#waitsUntil, this.#waitingRuns])
+        for (const ofEvents of [this.#failing, this.#waitsUntil, this.#delayedRuns])
           for (const id of ofEvents.keys())
             if (this.#tables.repositoryEvents.get(id)?.stage.kind !== 'received') ofEvents.delete(id);
         if (this.#failing.size === 0) await forges.noteProblem(this.#id, 'reading', null);
@@ -111,34 +114,26 @@ export class EventIntake {
     const overdue = new Set(
       ofBranches.filter(({ id }) => now >= this.#waitsUntil.getOrInsert(id, now + FORGE_TIMES.deliveryMs)),
     );
+    const byBranch = Map.groupBy(ofBranches, headKey);
     const inTurn = new Set(
-      Array.from(Map.groupBy(ofBranches, headKey), ([key, events]) =>
-        nextOfBranch(events, repositoryHeads.get(key), overdue),
-      ),
+      Array.from(byBranch, ([key, events]) => nextOfBranch(events, repositoryHeads.get(key), overdue)),
     );
-    const due = received.filter((event) => (isBranchEvent(event) ? inTurn.has(event) : !this.#awaitsHead(event)));
+    // A manual run comes after the pushes to its branch.
+    const due = received.filter((event) => inTurn.has(event) || !byBranch.has(headKey(event)));
     const [next] = Pause.inTurn(due, ({ id }) => this.#failing.get(id));
     return next !== undefined && this.#failing.get(next.id)?.isOver !== false ? next : undefined;
   }
 
-  #awaitsHead(run: EventWithRef): boolean {
-    const wait = this.#waitingRuns.get(run.id);
-    if (wait === undefined || this.#context.monotonicNow() >= wait.until) return false;
-    const { repositoryHeads, repositoryEvents } = this.#tables;
-    const pushes = repositoryEvents.by.awaitingPipeline.of(headKey(run)).from();
-    return (
-      wait.commit !== repositoryHeads.get(headKey(run))?.commit || pushes.some(({ stage }) => stage.kind === 'received')
-    );
-  }
-
-  /** Makes a manual run wait until the pushes before its commit are being prepared, and returns whether it does. */
-  #delayRun(run: EventWithRef, { position: { commit } }: SeenRef): boolean {
-    if (isOfForge(run) || parseRef(run.ref).kind !== 'branch') return false;
-    const until = this.#waitingRuns.get(run.id)?.until ?? this.#context.monotonicNow() + 2 * FORGE_TIMES.deliveryMs;
-    this.#waitingRuns.set(run.id, { commit, until });
-    if (!this.#awaitsHead(run)) return false;
-    // The delivery may be lost.
-    this.#pollAt = -Infinity;
+  /**
+   * Makes a manual run wait for the push that has led to its commit, and returns whether it does.
+   * @throws OutsideFailure
+   */
+  async #delayRun({ knowsRefs }: Repository, run: EventWithRef, { position: { commit } }: SeenRef): Promise<boolean> {
+    if (isOfForge(run) || parseRef(run.ref).kind !== 'branch' || !knowsRefs) return false;
+    const delays = this.#delayedRuns.get(run.id) ?? 0;
+    if (delays >= RUN_DELAYS || this.#tables.repositoryHeads.get(headKey(run))?.commit === commit) return false;
+    await this.#inferPush(run.ref, commit);
+    this.#delayedRuns.set(run.id, delays + 1);
     return true;
   }
 
@@ -166,7 +161,7 @@ export class EventIntake {
       }
     }
     const present = await lookAtRef(forge, repository, event, signal);
-    if (present !== null && this.#delayRun(event, present)) return;
+    if (present !== null && (await this.#delayRun(repository, event, present))) return;
     const isOvertaken = present !== null && (await isOvertakenPush(replica.state, forge, event, present, signal));
     const previous = repositoryEvents.get(head?.event ?? '');
     const seen = isOvertaken ? await asOfPush(forge, present, event, previous, signal) : present;
@@ -222,6 +217,11 @@ export class EventIntake {
     if (head?.commit === commit && !lacksEvent(this.#context.replica.state, head)) return;
     const waiting = repositoryEvents.by.received.of(this.#id).from();
     if (waiting.some((event) => event.ref === ref && isOfForge(event) && event.restartedBy === undefined)) return;
+    await this.#inferPush(ref, commit);
+  }
+
+  /** @throws OutsideFailure */
+  async #inferPush(ref: string, commit: string): Promise<void> {
     const command = {
       kind: 'receiveRepositoryEvent',
       id: this.#id,
@@ -231,7 +231,7 @@ export class EventIntake {
       commit,
     } as const;
     const [result] = await this.#context.replica.propose(SYSTEM, [command]);
-    // A full backlog can shrink only if this event continues.
+    // A full backlog can shrink only if the examined event continues.
     if (result?.ok === false && result.code !== 'tooManyRequests') throw new OutsideFailure(result.message);
   }
 

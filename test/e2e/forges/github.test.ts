@@ -23,7 +23,7 @@ it('runs the pushes and pull requests of GitHub, each once', needs('githubDescri
   copy.write({ result: 'fail' });
   const commit = copy.commit();
   copy.git('push', github.folder, 'main:work');
-  const push = { ref: 'refs/heads/work', after: commit };
+  const push = { ref: 'refs/heads/work', before: '0'.repeat(40), after: commit };
   expect(await github.deliver('push', push, 'another secret')).toBe(403);
   for (const [event, fields] of [
     ['ping', {}],

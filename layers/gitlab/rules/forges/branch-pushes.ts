@@ -9,8 +9,8 @@ import { type EventWithRef, isOfForge, type RepositoryEvent, wasAccepted } from 
 //   If the branch has left a push behind, `overtaken-push.ts` checks that it is not older than the head.
 // - An event that does not begin at the head waits a while for the missing deliveries.
 // - An inferred push says only that the branch has been at a commit, and counts from the head. It comes from the
-//   comparison of refs, from a pull request, or from a delivery that has waited in vain. So pushes whose deliveries are
-//   lost in a row count as one.
+//   comparison of refs, from a pull request or manual run, or from a delivery that has waited in vain. So pushes whose
+//   deliveries are lost in a row count as one.
 // - A manual run waits for the head too, or the pushes before its commit would count as newer.
 // - The jobs that prepare the pipelines of a branch depend on each other, so the pipelines begin in the same order.
 
