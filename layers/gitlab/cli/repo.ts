@@ -140,7 +140,7 @@ async function runRef(
     return await awaitEvent(client, received, signal);
   });
   if (event.state === 'received') {
-    const note = 'quorate: the forge could not be read in time (repositoryRunWaitMs); the pipeline starts once it can';
+    const note = 'quorate: the run still waits for the forge or for pushes (repositoryRunWaitMs), and starts later';
     return { value: { pipeline: null, event }, note, exitCode: EXIT.failed };
   }
   const { pipeline } = event;
