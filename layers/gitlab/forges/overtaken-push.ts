@@ -36,7 +36,11 @@ export async function isOvertakenPush(
   if (isCreation(event))
     return !all.some(({ pushedFrom, before }) => pushedFrom === undefined && before === event.pushedFrom);
   const hasRun = all.some((other) => other.commit === commit && wasAccepted(other));
-  return !hasRun && head.commit !== commit && !(await forge.contains(head.commit, commit, signal));
+  if (hasRun || head.commit === commit) return false;
+  // A late delivery ends before the head, or begins there if a force push has removed its commit.
+  for (const end of [commit, event.pushedFrom ?? []].flat())
+    if (await forge.contains(head.commit, end, signal)) return false;
+  return true;
 }
 
 /**

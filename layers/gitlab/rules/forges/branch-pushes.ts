@@ -61,16 +61,19 @@ export function nextOfBranch(
   return next ?? restarted.toSorted((a, b) => a.sequence - b.sequence)[0];
 }
 
-/** Follows the events back, each to one that ends where it begins. */
+/** Follows the events back, each to one that ends where it begins. An inferred push leads into a circle of them. */
 function firstOfChain(last: EventWithRef, events: readonly EventWithRef[]): EventWithRef {
   const passed = new Set<EventWithRef>();
   let first = last;
   while (!passed.has(first)) {
     passed.add(first);
     const { pushedFrom } = first;
-    first = events.find(({ commit }) => commit === pushedFrom) ?? first;
+    const earlier = events.find(({ commit }) => commit === pushedFrom);
+    if (earlier === undefined) return first;
+    first = earlier;
   }
-  return first;
+  const starts = new Set(Array.from(passed, ({ pushedFrom }) => pushedFrom));
+  return events.find(({ commit, pushedFrom }) => pushedFrom === undefined && starts.has(commit ?? '')) ?? first;
 }
 
 /**

@@ -14,6 +14,8 @@ import { randomRuns, SEED } from '../../../support/random-runs.ts';
 /** The commits before and after a push, by their numbers. 0 stands for no commit. */
 type Push = readonly [before: number, after: number];
 
+const numberOf = (commit: string) => Number.parseInt(commit, 16);
+
 /** A leader with a clock, and a forge with one ref at the commit 1. No job that prepares a pipeline ever runs. */
 function leader({ ref = 'refs/heads/main', isProtected = false } = {}) {
   const replica = TestReplica.founded();
@@ -21,7 +23,6 @@ function leader({ ref = 'refs/heads/main', isProtected = false } = {}) {
   replica.local(connectRepository('app'));
   replica.system({ ...REPOSITORY_COMMANDS.noteRepositoryRefs, heads: [{ ref, commit: commitId(1) }] });
   const parents = new Map<number, number>([[1, 0]]);
-  const numberOf = (commit: string) => Number.parseInt(commit, 16);
   const contains = (commit: number, earlier: number): boolean =>
     commit === earlier || (commit !== 0 && contains(parents.get(commit)!, earlier));
   let current = 1;
@@ -150,10 +151,11 @@ describe.each([false, true])('a branch with the protection %s', (isProtected) =>
   });
 });
 
-it('gives the last push its own pipeline, whichever deliveries before it are lost, late or repeated', async () => {
+it('leaves out no change, whichever deliveries are lost, late or repeated', async () => {
   for (let seed = SEED; seed < SEED + randomRuns(150); seed += 1) {
     const random = seeded(seed);
     const below = (count: number) => Math.floor(random() * count);
+    const isLastDelivered = random() < 0.5;
     const branch = leader();
     const pushes = [branch.push()];
     const earlier = () => pushes.map(([before]) => before).filter(Boolean)[below(pushes.length)] ?? 1;
@@ -166,17 +168,23 @@ it('gives the last push its own pipeline, whichever deliveries before it are los
         else pushes.push(pushes.length < 5 && random() < 0.25 ? branch.moveTo(0) : branch.push());
       }
       for (; count < pushes.length; count += 1) {
-        const copies = count === 5 ? 1 : below(3);
+        const copies = count === 5 && isLastDelivered ? 1 : below(3);
         for (let copy = 0; copy < copies; copy += 1) due.getOrInsert(second + below(25), []).push(pushes[count]!);
       }
       branch.deliver(...(due.get(second) ?? []));
       await branch.work();
     }
     await branch.work(UNTIL_COMPARED);
-    const accepted = branch.events().map(({ before, commit }) => `${before} ${commit}`);
-    expect(accepted, `seed ${seed}: ${JSON.stringify(pushes)}`).toContain(pushes[5]!.map(commitId).join(' '));
+    const accepted = branch.events().flatMap(({ before, commit }) => (before ? [[before, commit!].map(numberOf)] : []));
+    const story = `seed ${seed}: ${JSON.stringify({ pushes, accepted, due: [...due].toSorted(([a], [b]) => a - b) })}`;
+    const [, last] = pushes[5]!;
+    if (isLastDelivered) expect(accepted, story).toContainEqual(pushes[5]);
+    expect(accepted.at(-1)?.[1] ?? 1, story).toBe(last);
+    // Pipelines lead from the first commit, or from nothing, to the last one.
+    const reached = new Set([0, 1]);
+    for (const from of reached) for (const [before, after] of accepted) if (before === from) reached.add(after!);
+    expect(reached, story).toContain(last);
     expect(branch.events().filter(({ stage }) => stage.kind === 'received')).toEqual([]);
-    expect(branch.prepared().at(-1)?.[1], `seed ${seed}: ${JSON.stringify(pushes)}`).toBe(pushes[5]![1]);
   }
 });
 
@@ -375,6 +383,27 @@ it('asks for approval if a protected branch is back after its deletion without a
   branch.deliver([1, 0]);
   await branch.work(UNTIL_COMPARED);
   expect(branch.events().at(-1)?.stage.kind).toBe('needsApproval');
+});
+
+it('runs a push without a delivery before a push that follows it and is undone', async () => {
+  const branch = leader();
+  const pushes = [branch.push(), branch.push(), branch.moveTo(2)];
+  branch.deliver(...pushes.slice(1));
+  await branch.work(UNTIL_COMPARED);
+  expect(branch.prepared()).toEqual([pushes[0], pushes[2]]);
+});
+
+it('runs no removed commit whose delivery comes while the branch is ahead of its head', async () => {
+  const branch = leader();
+  const [late] = [branch.push(), branch.push('amend')];
+  await branch.work(UNTIL_COMPARED);
+  branch.push();
+  branch.deliver(late);
+  await branch.work(UNTIL_COMPARED);
+  expect(branch.prepared()).toEqual([
+    [1, 3],
+    [3, 4],
+  ]);
 });
 
 it('ends all waiting pushes of a deleted branch', async () => {
