@@ -27,7 +27,7 @@ import { BRANCHES_AND_TAGS, compareRefs, isChangedTag, whyTagsAreSkipped, withPu
 import { FORGE_TIMES, type ForgeContext } from './forge-context.ts';
 import { lookAtRef, type SeenRef } from './look-at-ref.ts';
 import { OutsideFailure } from './outside-requests.ts';
-import { asOfPush, isOvertakenPush } from './overtaken-push.ts';
+import { asOfPush, isOvertakenPush, mayPrecedeProtection } from './overtaken-push.ts';
 import { Pause } from './pause.ts';
 
 /** GitLab names at most this many merge requests in `CI_OPEN_MERGE_REQUESTS`. */
@@ -164,18 +164,17 @@ export class EventIntake {
     if (present !== null && (await this.#delayRun(repository, event, present))) return;
     const isOvertaken = present !== null && (await isOvertakenPush(replica.state, forge, event, present, signal));
     const previous = repositoryEvents.get(head?.event ?? '');
-    const seen = isOvertaken ? await asOfPush(forge, present, event, previous, signal) : present;
+    const seen = isOvertaken ? asOfPush(present, event) : present;
     const ofCommit = repositoryEvents.by.commit.of(commitKey(event)).from();
-    const isProtectedBranch = seen?.trust === 'protected' && parseRef(event.ref).kind === 'branch';
-    // A manual run can come before the comparison of refs has noticed that the branch has lost commits.
-    const mayBeRewound =
-      isProtectedBranch && !isOfForge(event) && head !== undefined && head.commit !== seen.position.commit;
+    const isProtected = seen?.trust === 'protected';
+    // A manual run can come before the comparison of refs has noticed that the ref has lost commits.
+    const mayBeRewound = isProtected && !isOfForge(event) && head !== undefined && head.commit !== seen.position.commit;
     const isRewound = mayBeRewound && !(await forge.contains(seen.position.commit, head.commit, signal));
     const judgement = judgeEvent(event, {
       current: seen?.position ?? null,
       head: head && { ...head, event: previous?.id ?? null, ...(isRewound && { isDoubted: true }) },
       isSourceOfRequest: isSourceOfRequest(replica.state, event),
-      isProtectedBranch,
+      isProtected,
       isOvertaken,
       isUnseen: isUnseenPush(event, eventsOfRef(replica.state, event)),
       isRepeated: ofCommit.some(({ id, ref }) => id !== event.id && ref === event.ref),
@@ -190,9 +189,14 @@ export class EventIntake {
     assert(seen !== null, 'an accepted ref exists');
     await this.#includeSourceBranch(seen);
     const variables = { ...(await this.#openRequestsOf(repository, event, seen, signal)), ...seen.variables };
-    // An overtaken push is restarted only if it was accepted before, and no other event has doubted its head since.
-    const isTrusted = isOvertaken && event.restartedBy !== undefined;
-    const isDoubted = !isTrusted && (await this.#isDoubted(repository, event, seen, head, signal));
+    // The trust in an overtaken push is decided when it is first accepted.
+    const isDecided = isOvertaken && event.restartedBy !== undefined;
+    const isTooEarly = async (): Promise<boolean> =>
+      isOvertaken &&
+      seen.trust === 'protected' &&
+      (await mayPrecedeProtection(replica.state, forge, event, present.position.commit, signal));
+    const isDoubted =
+      !isDecided && ((await isTooEarly()) || (await this.#isDoubted(repository, event, seen, head, signal)));
     const isOfPush = isOfForge(event) && parseRef(event.ref).kind !== 'pullRequest';
     const base = isOfPush ? { before: baseOfPush(event, seen.position.commit, head, previous) } : {};
     const step: EventStep =

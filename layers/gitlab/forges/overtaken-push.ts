@@ -27,9 +27,10 @@ export async function isOvertakenPush(
   // Pushes that have led back to the head cannot be distinguished from old deliveries.
   if (commit === current || head?.commit === current) return false;
   const all = eventsOfRef(state, event);
-  const waiting = all.filter(({ stage }) => stage.kind === 'received');
   // The delivery that has inferred this push was found to be new.
-  if (waiting.some(({ hasInferred, pushedFrom }) => hasInferred && pushedFrom === commit)) return true;
+  const isInferredBy = ({ stage, hasInferred, pushedFrom }: RepositoryEvent): boolean =>
+    stage.kind === 'received' && hasInferred === true && pushedFrom === commit;
+  if (event.pushedFrom === undefined && all.some(isInferredBy)) return true;
   if (event.pushedFrom !== undefined && !isUnseenPush(event, all)) return false;
   if (head === undefined || beginsAtHead(event, head)) return true;
   // The delivery of the deletion is lost, unless this one is late for a branch that the cluster has found by itself.
@@ -43,27 +44,31 @@ export async function isOvertakenPush(
   return true;
 }
 
+/** Returns what the forge has said, or would have said, about the branch after an overtaken push. */
+export function asOfPush(present: SeenRef, { commit, acceptedAs }: EventWithRef): SeenRef {
+  if (commit === null || commit === present.position.commit) return present;
+  return { ...present, position: { commit }, ...(acceptedAs === 'unprotected' && { trust: acceptedAs }) };
+}
+
 /**
- * Returns what the forge would have said about the branch after an overtaken push. A maintainer who protects a branch has
- * seen its present commit, but perhaps not one that it has reverted or lost. So such a push is protected only if the
- * branch was before, or if that is unknown and the branch still contains it.
- * @param previous the event of the branch's head
+ * Returns whether an overtaken push may be older than the protection of its branch. A maintainer who protects a branch
+ * has seen its present commit, but perhaps not one that it has reverted or lost.
+ * @param current the commit at which the forge has the branch now
  * @throws OutsideFailure
  */
-export async function asOfPush(
+export async function mayPrecedeProtection(
+  state: ClusterState,
   forge: Pick<ForgeClient, 'contains'>,
-  present: SeenRef,
-  { commit, acceptedAs }: EventWithRef,
-  previous: RepositoryEvent | undefined,
+  event: EventWithRef,
+  current: string,
   signal: AbortSignal,
-): Promise<SeenRef> {
-  const { commit: current } = present.position;
-  if (commit === null || commit === current) return present;
-  const earlier = acceptedAs ?? previous?.acceptedAs;
-  const isProtected =
-    present.trust === 'protected' &&
-    (earlier === undefined ? await forge.contains(current, commit, signal) : earlier === 'protected');
-  return { ...present, position: { commit }, trust: isProtected ? 'protected' : 'unprotected' };
+): Promise<boolean> {
+  const { repositoryHeads, repositoryEvents } = state.of(GitlabTables);
+  const head = repositoryHeads.get(headKey(event));
+  if (head?.isDoubted) return true;
+  const earlier = repositoryEvents.get(head?.event ?? '')?.acceptedAs;
+  if (earlier !== undefined) return earlier !== 'protected';
+  return !(await forge.contains(current, event.commit ?? current, signal));
 }
 
 /** Returns whether a restarted push is no longer the last one, and can get its pipeline before those of the later ones. */
@@ -71,7 +76,6 @@ function canRestartBehind(state: ClusterState, event: EventWithRef, current: str
   const head = state.of(GitlabTables).repositoryHeads.get(headKey(event));
   if (!wasAccepted(event) || head === undefined) return false;
   if (head.event === event.id) return event.commit !== current;
-  if (head.isDoubted) return false;
   return !eventsOfRef(state, event).some(
     ({ sequence, stage }) => sequence > event.sequence && (stage.kind === 'preparing' || stage.kind === 'started'),
   );

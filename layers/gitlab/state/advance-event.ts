@@ -21,7 +21,7 @@ import { shorten } from '../../../src/base/text.ts';
 import { REF_TRUSTS } from '../../../src/jobs/ref-trust.ts';
 import { type ChangeSet, type ClusterState, type CommandResult, identify, limitJob } from '../../../src/state/index.ts';
 import { defineLogCommand, DONE, isSpec, permit, refuseMoreJobs, submit, submitAs } from '../../../src/state/layer.ts';
-import { isBranchEvent } from '../rules/forges/branch-pushes.ts';
+import { isBranchEvent, isCreation } from '../rules/forges/branch-pushes.ts';
 import {
   COMMIT_ID,
   headKey,
@@ -176,8 +176,11 @@ function acceptEvent(
     const full = refuseMoreRefs(state, repository, earlier === undefined ? 1 : 0);
     if (full !== null) return failEvent(changes, repository, event, full);
     const isDoubted = step.kind === 'awaitApproval' && step.isDoubted;
+    // The delivery of a deletion can overtake that of an earlier push.
+    const precedesDeletion =
+      earlier?.wasDeleted && (isRestarted || (event.pushedFrom !== undefined && !isCreation(event)));
     const doubt = isDoubted && { isDoubted, ...(earlier && { movedFrom: earlier.commit }) };
-    changes.put(repositoryHeads, headKey(head), { ...head, ...doubt });
+    changes.put(repositoryHeads, headKey(head), { ...head, ...doubt, ...(precedesDeletion && { wasDeleted: true }) });
     const reason = `the ${describeRef(event.ref)} has moved on to ${event.commit.slice(0, 8)}`;
     for (const replaced of replacedEvents(state, event)) abandonEvent(changes, replaced, reason);
   }
@@ -185,14 +188,18 @@ function acceptEvent(
     putEvent(changes, { ...event, stage: { kind: 'needsApproval' } });
     return DONE;
   }
-  const ahead = earlierWaitingEvents(state, event).at(-1);
+  const ahead = earlierWaitingEvents(state, event);
   // An event that has to wait is accepted first, so that its commit is pending meanwhile.
-  if (isQueueFull || (isOfForge(event) && ahead?.stage.kind === 'received')) {
+  if (isQueueFull || (isOfForge(event) && ahead.some(({ stage }) => stage.kind === 'received'))) {
     putEvent(changes, { restartedBy: SYSTEM.id, ...event, stage: { kind: 'received' } });
     return DONE;
   }
-  const isAfterJob = ahead?.job !== undefined && state.jobs.has(ahead.job);
-  const spec = { ...step.spec, ...(isAfterJob && { dependsOn: [{ job: ahead.job, on: 'finished' } as const] }) };
+  // The job of the first push counts too, because a user may cancel the one just before.
+  const jobs = new Set([ahead.at(0)?.job, ahead.at(-1)?.job]).values();
+  const dependsOn = jobs
+    .flatMap((job) => (job && state.jobs.has(job) ? [{ job, on: 'finished' } as const] : []))
+    .toArray();
+  const spec = { ...step.spec, ...(dependsOn.length > 0 && { dependsOn }) };
   const submitted = submitPreparation(changes, repository, { ...step, spec });
   if (!submitted.ok) return failEvent(changes, repository, event, submitted);
   putEvent(changes, { ...event, job: step.job, stage: { kind: 'preparing', trust: step.trust } });

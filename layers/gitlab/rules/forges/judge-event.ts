@@ -13,7 +13,7 @@ export interface RefFacts {
   readonly head: RepositoryHead | undefined;
   /** Whether the ref is the branch of an open pull request, which needs its jobs. */
   readonly isSourceOfRequest?: boolean;
-  readonly isProtectedBranch?: boolean;
+  readonly isProtected?: boolean;
   /** Whether another event with a status has the same ref and commit. */
   readonly isRepeated: boolean;
   /** Whether the branch has moved on, and the event still needs its pipeline. */
@@ -35,10 +35,11 @@ export function judgeEvent(event: EventWithRef, facts: RefFacts): Judgement {
   const name = describeRef(event.ref).slice(0, REF_LENGTH).toWellFormed();
   if (!isOfForge(event)) {
     if (current === null) return failure(`the repository has no ${name}`);
-    if (!facts.isProtectedBranch) return { kind: 'accept' };
+    if (!facts.isProtected) return { kind: 'accept' };
     // A manual run must not get around the approval.
-    if (head === undefined) return failure(`the cluster has not yet seen a push to the protected ${name}`);
-    return head.isDoubted ? failure(`the ${name} waits for approval`) : { kind: 'accept' };
+    if (head === undefined && parseRef(event.ref).kind === 'branch')
+      return failure(`the cluster has not yet seen a push to the protected ${name}`);
+    return head?.isDoubted ? failure(`the ${name} waits for approval`) : { kind: 'accept' };
   }
   if (current === null || (event.commit !== null && event.commit !== current.commit)) {
     const change = parseRef(event.ref).kind === 'pullRequest' ? 'is closed' : 'was deleted';

@@ -275,7 +275,7 @@ it.each([true, false])(
     await branch.work(UNTIL_COMPARED);
     const run = branch.replica.state.of(GitlabTables).repositoryEvents.get(REPOSITORY_COMMANDS.runRepository.event)!;
     expect(run.stage.kind).toBe('preparing');
-    expect(branch.replica.state.jobs.get(run.job!)?.spec.dependsOn).toHaveLength(1);
+    expect(branch.replica.state.jobs.get(run.job!)?.spec.dependsOn).toHaveLength(isDelivered ? 2 : 1);
     const accepted = branch.events().filter(({ stage }) => stage.kind === 'preparing');
     expect(accepted.map(({ sequence }) => sequence < run.sequence)).toEqual(isDelivered ? [true, true] : [true]);
   },
@@ -312,8 +312,13 @@ it('prepares the pushes of a branch one after the other, also for a new owner', 
   await branch.work();
   expect(branch.prepared()).toEqual(pushes);
   const jobs = branch.events().map(({ job }) => branch.replica.state.jobs.get(job!)!);
-  const earlier = jobs.slice(0, -1).map(({ id }) => [{ job: id, on: 'finished' }]);
-  expect(jobs.map(({ spec }) => spec.dependsOn)).toEqual([undefined, ...earlier]);
+  const positionOf = (job: string) => jobs.findIndex(({ id }) => id === job);
+  expect(jobs.map(({ spec }) => spec.dependsOn?.map(({ job }) => positionOf(job)))).toEqual([
+    undefined,
+    [0],
+    [0, 1],
+    [0, 2],
+  ]);
 });
 
 it.each([false, true])('keeps the pushes pending and in order while the queue is full (%s)', async (isProtected) => {
@@ -359,28 +364,53 @@ it.each([
   expect(branch.prepared()).toEqual(pushes);
 });
 
-it.each([true, false])(
-  'does not protect a commit that was removed before the protection (known: %s)',
-  async (isKnown) => {
-    const branch = leader();
-    if (isKnown) branch.deliver(branch.push());
-    await branch.work();
-    branch.deliver(branch.push(), branch.push('amend'));
-    branch.protect();
-    await branch.work(UNTIL_COMPARED);
-    expect(
-      branch
-        .events()
-        .slice(-2)
-        .map(({ stage }) => stage),
-    ).toMatchObject([{ trust: 'unprotected' }, { trust: 'protected' }]);
-  },
-);
+it.each([true, false])('runs no commit that was removed before the protection (known: %s)', async (isKnown) => {
+  const branch = leader();
+  if (isKnown) branch.deliver(branch.push());
+  await branch.work();
+  const earlier = branch.prepared();
+  const pushes = [branch.push(), branch.push('amend'), branch.push()];
+  branch.deliver(...pushes);
+  branch.protect();
+  await branch.work(UNTIL_COMPARED);
+  expect(branch.prepared()).toEqual([...earlier, [pushes[0]![0], pushes[2]![1]]]);
+  expect(branch.events().at(-1)?.stage).toMatchObject({ trust: 'protected' });
+});
+
+it('keeps the delivered pushes that wait for room if a later one is doubted', async () => {
+  const branch = leader({ isProtected: true });
+  branch.replica.local(setProject('default', { limits: { queued: 1 } }), submit(1));
+  const pushes = [branch.push(), branch.push()];
+  branch.deliver(...pushes);
+  await branch.work();
+  branch.push('amend');
+  await branch.work(UNTIL_COMPARED);
+  branch.replica.local(setProject('default', { limits: { queued: 10 } }));
+  await branch.work(UNTIL_COMPARED);
+  expect(branch.prepared()).toEqual(pushes);
+  expect(branch.events().at(-1)?.stage.kind).toBe('needsApproval');
+});
+
+it('does not run an inferred push again for its late delivery while a later push waits for room', async () => {
+  const branch = leader();
+  branch.replica.local(setProject('default', { limits: { queued: 1 } }), submit(1));
+  const pushes = [branch.push(), branch.push()];
+  branch.deliver(pushes[1]!);
+  await branch.work(UNTIL_COMPARED);
+  pushes.push(branch.push());
+  branch.deliver(pushes[0]!);
+  await branch.work(UNTIL_COMPARED);
+  branch.replica.local(setProject('default', { limits: { queued: 10 } }));
+  await branch.work(UNTIL_COMPARED);
+  expect(branch.prepared()).toEqual(pushes);
+});
 
 it('asks for approval if a protected branch is back after its deletion without a delivery', async () => {
   const branch = leader({ isProtected: true });
+  const last = branch.push();
   branch.push();
-  branch.deliver([1, 0]);
+  // The deletion has overtaken the last push.
+  branch.deliver([2, 0], last);
   await branch.work(UNTIL_COMPARED);
   expect(branch.events().at(-1)?.stage.kind).toBe('needsApproval');
 });

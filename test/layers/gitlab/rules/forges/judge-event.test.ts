@@ -49,8 +49,10 @@ it('takes neither a test of the webhook nor a replay for the push that has set a
 it.each(['web', 'schedule'] as const)('fails a run by %s of a protected branch that nobody has pushed', (cause) => {
   const doubted = { commit: commitId(2), event: 'earlier', isDoubted: true } as RepositoryHead;
   for (const head of [undefined, doubted])
-    expect(judge(2, { head, isProtectedBranch: true }, { cause })).toMatchObject({ stage: { kind: 'failed' } });
-  expect(judge(2, { isProtectedBranch: true }, { cause })).toMatchObject({ kind: 'accept' });
+    expect(judge(2, { head, isProtected: true }, { cause })).toMatchObject({ stage: { kind: 'failed' } });
+  expect(judge(2, { isProtected: true }, { cause })).toMatchObject({ kind: 'accept' });
+  const ofTag = { cause, ref: 'refs/tags/v1' };
+  expect(judge(2, { head: doubted, isProtected: true }, ofTag)).toMatchObject({ stage: { kind: 'failed' } });
   expect(judge(2, { head: undefined }, { cause })).toMatchObject({ kind: 'accept' });
 });
 
