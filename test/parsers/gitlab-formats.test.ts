@@ -84,7 +84,7 @@ describeParsers([
   {
     name: 'deliveries of webhooks',
     samples: [JSON.stringify({ repository: { full_name: 'a/b' }, ref: 'refs/heads/main', after: 'a'.repeat(40) })],
-    parse: text((body) => readDelivery('push', body, 'a/b')),
+    parse: text((body) => readDelivery('push', body, { url: 'https://git.example/a/b' })),
   },
   { name: 'patterns in conditions', samples: ['/^(a|b){2}[c-d]*$/i'], parse: text(parsePattern) },
   {

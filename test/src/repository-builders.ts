@@ -31,6 +31,7 @@ export const REPOSITORY_COMMANDS = {
   },
   runRepository: { kind: 'runRepository', id: 'app', event: 'e2', ref: 'refs/heads/main', variables: {} },
   approveRepositoryEvent: { kind: 'approveRepositoryEvent', event: 'e1' },
+  cancelRepositoryEvent: { kind: 'cancelRepositoryEvent', event: 'e2' },
   retryRepositoryEvent: { kind: 'retryRepositoryEvent', event: 'e1' },
   advanceRepositoryEvent: {
     kind: 'advanceRepositoryEvent',

@@ -156,6 +156,18 @@ export const retryRepositoryEvent = endpoint({
   answer: (state, { params: { id } }, moment) => readEvent(state, id, moment),
 });
 
+export const cancelRepositoryEvent = endpoint({
+  method: 'POST',
+  path: '/v1/repository-events/:id/cancel',
+  scope: 'jobs:write',
+  own: 'project',
+  summary: 'Cancel a manual run that still waits for the forge or for pushes',
+  params,
+  responses: event,
+  command: ({ params: { id } }) => ({ kind: 'cancelRepositoryEvent', event: id }),
+  answer: (state, { params: { id } }, moment) => readEvent(state, id, moment),
+});
+
 export const listDeployments = endpoint({
   method: 'GET',
   path: '/v1/deployments',

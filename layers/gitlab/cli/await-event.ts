@@ -12,7 +12,7 @@ const PIPELINE_POLL_MS = 2000;
 /**
  * Waits until an event has its pipeline or has ended. It returns one that is still `received` if the forge cannot be
  * read for too long, because a schedule would otherwise skip its later runs without ever failing.
- * @param signal cancels the job that prepares the event, and the pipeline if that job has already started it
+ * @param signal cancels the event, or else the job that prepares it, or else its pipeline
  * @throws the reason of the signal
  */
 export async function awaitEvent(
@@ -24,9 +24,15 @@ export async function awaitEvent(
   let event = first;
   while (event.state === 'preparing' || (event.state === 'received' && performance.now() < giveUpAt)) {
     const { job } = event;
-    if (signal.aborted && job !== null) await retryRequest(() => client.jobs.cancel(job)).catch(nullOn('alreadyFinal'));
+    const params = { id: first.id };
+    if (signal.aborted && event.state === 'received')
+      await retryRequest(() => client.call('POST /v1/repository-events/:id/cancel', { params })).catch(
+        nullOn('wrongState'),
+      );
+    else if (signal.aborted && job !== null)
+      await retryRequest(() => client.jobs.cancel(job)).catch(nullOn('alreadyFinal'));
     await sleep(POLL_MS);
-    event = await retryRequest(() => client.call('GET /v1/repository-events/:id', { params: { id: first.id } }));
+    event = await retryRequest(() => client.call('GET /v1/repository-events/:id', { params }));
   }
   // An event that is still received will run, so the caller must not report it as cancelled.
   if (!signal.aborted || event.state === 'received') return event;

@@ -27,7 +27,7 @@ import { BRANCHES_AND_TAGS, compareRefs, isChangedTag, whyTagsAreSkipped, withPu
 import { FORGE_TIMES, type ForgeContext } from './forge-context.ts';
 import { lookAtRef, type SeenRef } from './look-at-ref.ts';
 import { OutsideFailure } from './outside-requests.ts';
-import { asOfPush, isOvertakenPush, mayPrecedeProtection } from './overtaken-push.ts';
+import { asOfPush, asOfRun, isOvertakenPush, mayPrecedeProtection } from './overtaken-push.ts';
 import { Pause } from './pause.ts';
 
 /** GitLab names at most this many merge requests in `CI_OPEN_MERGE_REQUESTS`. */
@@ -164,7 +164,7 @@ export class EventIntake {
     if (present !== null && (await this.#delayRun(repository, event, present))) return;
     const isOvertaken = present !== null && (await isOvertakenPush(replica.state, forge, event, present, signal));
     const previous = repositoryEvents.get(head?.event ?? '');
-    const seen = isOvertaken ? asOfPush(present, event) : present;
+    const seen = isOvertaken ? asOfPush(present, event) : present && asOfRun(present, event, head, previous);
     const ofCommit = repositoryEvents.by.commit.of(commitKey(event)).from();
     const isProtected = seen?.trust === 'protected';
     // A manual run can come before the comparison of refs has noticed that the ref has lost commits.

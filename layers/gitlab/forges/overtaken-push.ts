@@ -1,7 +1,7 @@
 import type { ClusterState } from '../../../src/state/index.ts';
 import { beginsAtHead, isBranchEvent, isCreation, isUnseenPush } from '../rules/forges/branch-pushes.ts';
-import { headKey } from '../rules/forges/repository.ts';
-import { type EventWithRef, type RepositoryEvent, wasAccepted } from '../rules/forges/repository-event.ts';
+import { headKey, parseRef, type RepositoryHead } from '../rules/forges/repository.ts';
+import { type EventWithRef, isOfForge, type RepositoryEvent, wasAccepted } from '../rules/forges/repository-event.ts';
 import { eventsOfRef } from '../state/repository-events.ts';
 import { GitlabTables } from '../state/tables.ts';
 import type { ForgeClient } from './forge-client.ts';
@@ -38,16 +38,31 @@ export async function isOvertakenPush(
     return !all.some(({ pushedFrom, before }) => pushedFrom === undefined && before === event.pushedFrom);
   const hasRun = all.some((other) => other.commit === commit && wasAccepted(other));
   if (hasRun || head.commit === commit) return false;
-  // A late delivery ends before the head, or begins there if a force push has removed its commit.
-  for (const end of [commit, event.pushedFrom ?? []].flat())
-    if (await forge.contains(head.commit, end, signal)) return false;
-  return true;
+  // Any other commit may be one that a force push has removed before the branch has reached its head.
+  return await forge.contains(commit, head.commit, signal);
 }
 
 /** Returns what the forge has said, or would have said, about the branch after an overtaken push. */
 export function asOfPush(present: SeenRef, { commit, acceptedAs }: EventWithRef): SeenRef {
   if (commit === null || commit === present.position.commit) return present;
   return { ...present, position: { commit }, ...(acceptedAs === 'unprotected' && { trust: acceptedAs }) };
+}
+
+/**
+ * Returns the commit for a manual run that no longer waits for the pushes to its branch. It takes that of the head,
+ * which the later pushes can follow.
+ * @param previous the event of the head
+ */
+export function asOfRun(
+  present: SeenRef,
+  event: EventWithRef,
+  head: RepositoryHead | undefined,
+  previous: RepositoryEvent | undefined,
+): SeenRef {
+  const isRunOfBranch = !isOfForge(event) && parseRef(event.ref).kind === 'branch';
+  const isRecent =
+    previous !== undefined && previous.sequence > event.sequence && previous.acceptedAs === present.trust;
+  return isRunOfBranch && isRecent && head !== undefined ? { ...present, position: { commit: head.commit } } : present;
 }
 
 /**

@@ -8,7 +8,7 @@ import { endpoint } from '../../../src/api/endpoints/endpoint.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import { type WebhookDelivery, readDelivery } from '../rules/forges/read-delivery.ts';
-import { nameOfRepository, type Repository } from '../rules/forges/repository.ts';
+import type { Repository } from '../rules/forges/repository.ts';
 import { GitlabTables } from '../state/tables.ts';
 import type { ForgeContext } from './forge-context.ts';
 
@@ -58,7 +58,7 @@ export function webhookRoute({ replica, forges, monotonicNow }: ForgeContext): H
     if (deliveries.tryAcquire(id) > 0)
       throw new Rejection('tooManyRequests', 'the repository sends too many deliveries', { limit });
     const kind = String(headers['x-github-event']);
-    const delivery = readDelivery(kind, body.toString(), nameOfRepository(repository));
+    const delivery = readDelivery(kind, body.toString(), repository);
     await store(repository, { ...delivery, ...(kind !== 'pull_request' && { digest: hash('sha256', body) }) });
     return { kind: 'empty', status: 202 };
   });

@@ -70,8 +70,10 @@ export function notePipelineResult(changes: ChangeSet, pipeline: Pipeline): void
 function hasPassedSince(state: ClusterState, event: RepositoryEvent): boolean {
   const { pipelines } = state.of(GitlabTables);
   if (!isOfForge(event) || event.ref === null) return false;
-  return eventsOfRef(state, { ...event, ref: event.ref }).some(({ sequence, stage }) => {
-    const pipeline = sequence > event.sequence && stage.kind === 'started' ? pipelines.get(stage.pipeline) : undefined;
+  return eventsOfRef(state, { ...event, ref: event.ref }).some(({ sequence, commit, stage }) => {
+    // A later push of the same commit may have had other jobs.
+    const isLater = sequence > event.sequence && commit !== event.commit;
+    const pipeline = isLater && stage.kind === 'started' ? pipelines.get(stage.pipeline) : undefined;
     return pipeline !== undefined && hasPassed(pipeline);
   });
 }

@@ -15,6 +15,7 @@ export {
   noteRefProtection,
   receiveRepositoryEvent,
   approveRepositoryEvent,
+  cancelRepositoryEvent,
   retryRepositoryEvent,
   runRepository,
 } from './event-commands.ts';

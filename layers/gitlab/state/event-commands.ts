@@ -27,7 +27,7 @@ import {
 } from '../../../src/state/index.ts';
 import { cancelWithChildren, defineLogCommand, DONE, permitWithAccess } from '../../../src/state/layer.ts';
 import { COMMIT_ID, FULL_REF, headKey, parseRef } from '../rules/forges/repository.ts';
-import { hasStatus, type RepositoryEvent, wasAccepted } from '../rules/forges/repository-event.ts';
+import { hasStatus, isOfForge, type RepositoryEvent, wasAccepted } from '../rules/forges/repository-event.ts';
 import { GitlabTables } from './tables.ts';
 import {
   checkStatusesAgain,
@@ -98,11 +98,7 @@ export const runRepository = defineLogCommand({
   scope: 'jobs:write',
   system: 'mayNot',
   projectsOf: projectsOfRepository,
-  permitJob(state, caller) {
-    // The pipeline has the rights of the repository, which the code of a branch must not borrow.
-    if (caller.job.inCi) return refuse('forbidden', 'a job of a pipeline cannot run a connected repository');
-    return permitWithAccess(state, caller);
-  },
+  permitJob: permitRun,
   audit: ({ event }) => ({ action: 'runRepository', kind: 'repository', objects: [event], effect: 'createOnly' }),
   apply(changes, { id, event, ref, variables }, caller) {
     if (parseRef(ref).kind === 'pullRequest') return refuse('invalidRequest', 'ref: must be a branch or tag', 'ref');
@@ -116,6 +112,12 @@ export const runRepository = defineLogCommand({
     return addEvent(changes, id, { ...request, stage: { kind: 'received' } });
   },
 });
+
+function permitRun(state: ClusterState, caller: Extract<Caller, { readonly kind: 'job' }>): Refusal | null {
+  // The pipeline has the rights of the repository, which the code of a branch must not borrow.
+  if (caller.job.inCi) return refuse('forbidden', 'a job of a pipeline cannot run a connected repository');
+  return permitWithAccess(state, caller);
+}
 
 /**
  * Returns whether a caller may change the variables of a project. A job may if its author and its submitter both may.
@@ -194,11 +196,33 @@ export const retryRepositoryEvent = defineLogCommand({
     const event = findEvent(changes.state, id);
     if (isRefusal(event)) return event;
     if (event.stage.kind !== 'failed') return refuseStage(event, 'has not failed');
+    // The variables would apply to the commit at which the branch is now.
+    if (event.variables !== undefined && !isMaintainer(changes, caller, event.project))
+      return refuse('forbidden', 'retrying a run with variables needs the role maintainer');
     const head = changes.state.of(GitlabTables).repositoryHeads.get(headKey({ ...event, ref: event.ref ?? '' }));
     // The pipeline of an old push could deploy after those of later ones.
     if (wasAccepted(event) && head !== undefined && head.commit !== event.commit)
       return refuse('wrongState', `the ${describeRef(head.ref)} has moved on to ${head.commit.slice(0, 8)}`);
     putEvent(changes, { ...event, restartedBy: caller.id, stage: { kind: 'received' } });
+    return DONE;
+  },
+});
+
+/** Ends a manual run that has no job yet. One that has is cancelled through its job or pipeline. */
+export const cancelRepositoryEvent = defineLogCommand({
+  kind: 'cancelRepositoryEvent',
+  fields: { event: isKeyPart },
+  feature: 'repositories',
+  scope: 'jobs:write',
+  system: 'mayNot',
+  projectsOf: projectsOfEvent,
+  permitJob: permitRun,
+  audit: ({ event }) => ({ action: 'cancelRepositoryEvent', kind: 'repository', objects: [event] }),
+  apply(changes, { event: id }) {
+    const event = findEvent(changes.state, id);
+    if (isRefusal(event)) return event;
+    if (isOfForge(event) || event.stage.kind !== 'received') return refuseStage(event, 'is no manual run that waits');
+    putEvent(changes, { ...event, stage: { kind: 'ignored', reason: 'it was cancelled' } });
     return DONE;
   },
 });

@@ -711,6 +711,13 @@ export interface LayerEndpoints {
     };
     readonly answer: PipelineView;
   };
+  /** Cancel a manual run that still waits for the forge or for pushes */
+  readonly 'POST /v1/repository-events/:id/cancel': {
+    readonly params: {
+      readonly id: string;
+    };
+    readonly answer: RepositoryEventView;
+  };
   /** Change the pipeline settings of a project; omitted fields are unchanged */
   readonly 'PATCH /v1/pipeline-settings': {
     readonly body?: {

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { parseJsonOrNull } from '../../../../src/base/parse-json.ts';
 import { shorten } from '../../../../src/base/text.ts';
-import { COMMIT_ID, FULL_REF, refOfPullRequest } from './repository.ts';
+import { COMMIT_ID, FULL_REF, nameOfRepository, refOfPullRequest, type Repository } from './repository.ts';
 
 /** What a webhook's request says. The forge is still asked where the ref is, and whether it is protected. */
 export interface WebhookDelivery {
@@ -18,7 +18,7 @@ export interface WebhookDelivery {
 const NO_COMMIT = /^0+$/;
 
 const payloadSchema = z.object({
-  repository: z.object({ full_name: z.string() }).nullish(),
+  repository: z.object({ full_name: z.string(), id: z.number().nullish() }).nullish(),
   ref: z.string().nullish(),
   ref_type: z.string().nullish(),
   before: z.string().nullish(),
@@ -41,16 +41,22 @@ const ACTIONS: readonly string[] = [
 /**
  * Reads a delivery of GitHub, Gitea or Forgejo.
  * @param kind the header `X-GitHub-Event`, which all three send
- * @param repository the name of the connected repository
  */
-export function readDelivery(kind: string, body: string, repository: string): WebhookDelivery {
+export function readDelivery(
+  kind: string,
+  body: string,
+  repository: Pick<Repository, 'url' | 'ownId'>,
+): WebhookDelivery {
   const payload = payloadSchema.safeParse(parseJsonOrNull(body)).data;
   if (payload === undefined)
     return ignore('its body is not the JSON of an event: set the content type application/json');
   if (kind === 'ping') return ignore('it is the test of the webhook');
   const { ref, before, after, action, pull_request: request } = payload;
   const named = payload.repository?.full_name ?? 'no repository';
-  if (named.toLowerCase() !== repository.toLowerCase()) return ignore(`it is about ${named}`);
+  // The pushes to a renamed repository wait until it is connected again.
+  const isRenamed = repository.ownId !== undefined && String(payload.repository?.id) === repository.ownId;
+  if (named.toLowerCase() !== nameOfRepository(repository).toLowerCase() && !isRenamed)
+    return ignore(`it is about ${named}`);
   if (kind === 'push' && ref) return deliveryOfPush(ref, before ?? '', after ?? '');
   if (kind === 'delete' && ref) return deletionOf(`refs/${payload.ref_type === 'tag' ? 'tags' : 'heads'}/${ref}`);
   if (kind !== 'pull_request' || !request) return ignore(`the event ${kind} starts no pipeline`);

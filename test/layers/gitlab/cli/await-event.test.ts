@@ -22,6 +22,17 @@ it.each([
   expect(await waiting).toEqual({ state: last });
 });
 
+it('an interrupt cancels a run that still waits', async () => {
+  let state = 'received';
+  const call = async (route: string) => {
+    if (route.endsWith('/cancel')) state = 'ignored';
+    return { state, job: null, pipeline: null };
+  };
+  await expect(awaitEvent({ call } as never, { id: 'e', state } as never, AbortSignal.abort('stop'))).rejects.toBe(
+    'stop',
+  );
+});
+
 it('an interrupt cancels the pipeline that a job has started just before its end', async () => {
   const cancelled: string[] = [];
   const client = {

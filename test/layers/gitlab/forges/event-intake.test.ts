@@ -61,8 +61,16 @@ function leader({ ref = 'refs/heads/main', isProtected = false } = {}) {
       for (const push of pushes) {
         const [before, after] = push;
         const digest = `digest${digests.getOrInsert(push, digests.size)}`;
-        const body = { repository: { full_name: 'team/app' }, ref, before: commitId(before), after: commitId(after) };
-        const delivery = readDelivery('push', JSON.stringify(body), 'team/app');
+        const body = {
+          repository: { full_name: 'team/app', id: 7 },
+          ref,
+          before: commitId(before),
+          after: commitId(after),
+        };
+        const delivery = readDelivery('push', JSON.stringify(body), {
+          url: 'https://git.example/team/renamed',
+          ownId: '7',
+        });
         deliveries += 1;
         replica.at += 1;
         replica.system({
@@ -434,6 +442,32 @@ it('runs no removed commit whose delivery comes while the branch is ahead of its
     [1, 3],
     [3, 4],
   ]);
+});
+
+it('puts a manual run before the pushes that it has not waited for', async () => {
+  const branch = leader();
+  let last = branch.push();
+  branch.replica.local(REPOSITORY_COMMANDS.runRepository);
+  for (let round = 0; round < 8; round += 1) {
+    await branch.work();
+    branch.deliver(last);
+    last = branch.push();
+  }
+  const run = branch.replica.state.of(GitlabTables).repositoryEvents.get(REPOSITORY_COMMANDS.runRepository.event)!;
+  expect(run.stage.kind).toBe('preparing');
+  const later = branch.events().filter(({ before, sequence }) => before !== undefined && sequence > run.sequence);
+  expect(later[0]?.before).toBe(run.commit);
+});
+
+it('starts no manual run that is cancelled while it waits', async () => {
+  const branch = leader();
+  const push = branch.push();
+  branch.replica.local(REPOSITORY_COMMANDS.runRepository);
+  await branch.work();
+  expect(branch.replica.local(REPOSITORY_COMMANDS.cancelRepositoryEvent)).toMatchObject([{ ok: true }]);
+  await branch.work(UNTIL_COMPARED);
+  expect(branch.prepared()).toEqual([push]);
+  expect(branch.replica.state.jobs.size).toBe(1);
 });
 
 it('ends all waiting pushes of a deleted branch', async () => {

@@ -201,6 +201,7 @@ describe('the description of the API', () => {
       'POST /v1/repositories',
       'POST /v1/repositories/{id}/events',
       'POST /v1/repository-events/{id}/approve',
+      'POST /v1/repository-events/{id}/cancel',
       'POST /v1/repository-events/{id}/retry',
       'POST /v1/runners/{id}/drain',
       'POST /v1/runners/{id}/undrain',
