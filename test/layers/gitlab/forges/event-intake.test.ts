@@ -433,7 +433,8 @@ it('runs a push without a delivery before a push that follows it and is undone',
 
 it('runs no removed commit whose delivery comes while the branch is ahead of its head', async () => {
   const branch = leader();
-  const [late] = [branch.push(), branch.push('amend')];
+  const late = branch.push();
+  branch.push('amend');
   await branch.work(UNTIL_COMPARED);
   branch.push();
   branch.deliver(late);
