@@ -127,8 +127,8 @@ export class Rejection extends Error {
 export interface FaultOptions extends ErrorOptions {
   /** `machine` means that this machine lacks a resource or has a broken disk, so that other work on it fails too. */
   readonly causedBy?: 'machine' | null;
-  /** With `diskFull`, how much more space would have been enough, if that is known. */
-  readonly lackingBytes?: number | null;
+  /** With `diskFull`, how much free space would have been enough, if that is known. */
+  readonly neededBytes?: number | null;
 }
 
 /** An error that says that a disk, a peer or a process has failed. */
@@ -136,17 +136,17 @@ export class Fault extends Error {
   override readonly name = 'Fault';
   readonly code: FaultCode;
   readonly causedBy: 'machine' | null;
-  readonly lackingBytes: number | null;
+  readonly neededBytes: number | null;
 
   constructor(
     code: FaultCode,
     message: string,
-    { causedBy = null, lackingBytes = null, ...options }: FaultOptions = {},
+    { causedBy = null, neededBytes = null, ...options }: FaultOptions = {},
   ) {
     super(message, options);
     this.code = code;
     this.causedBy = causedBy;
-    this.lackingBytes = lackingBytes;
+    this.neededBytes = neededBytes;
   }
 
   get retryable(): boolean {

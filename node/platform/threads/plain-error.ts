@@ -19,7 +19,7 @@ export type PlainError =
       readonly code: FaultCode;
       readonly message: string;
       readonly causedBy: 'machine' | null;
-      readonly lackingBytes?: number;
+      readonly neededBytes?: number;
     }
   /** Any other error: a bug, or an error of a stream's source. */
   | { readonly kind: 'other'; readonly message: string; readonly stack: string | undefined };
@@ -30,8 +30,8 @@ export function toPlain(error: unknown): PlainError {
     return { kind: 'rejection', code, message, details };
   }
   if (error instanceof Fault) {
-    const { code, message, causedBy, lackingBytes } = error;
-    return { kind: 'fault', code, message, causedBy, ...(lackingBytes !== null && { lackingBytes }) };
+    const { code, message, causedBy, neededBytes } = error;
+    return { kind: 'fault', code, message, causedBy, ...(neededBytes !== null && { neededBytes }) };
   }
   if (error instanceof Error) return { kind: 'other', message: error.message, stack: error.stack };
   return { kind: 'other', message: String(error), stack: undefined };
@@ -44,7 +44,7 @@ export function fromPlain(plain: PlainError): Error {
     case 'fault':
       return new Fault(plain.code, plain.message, {
         causedBy: plain.causedBy,
-        lackingBytes: plain.lackingBytes ?? null,
+        neededBytes: plain.neededBytes ?? null,
       });
     case 'other':
       return withStack(new Error(plain.message), plain.stack);

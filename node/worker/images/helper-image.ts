@@ -124,7 +124,7 @@ export class HelperImage {
     } catch (cause) {
       await removeFolder(layer).catch(warn);
       if (!(cause instanceof Fault) || cause.code !== 'diskFull') throw cause;
-      throw new Fault('diskFull', cause.message, { cause, causedBy: 'machine', lackingBytes: IMAGE_BYTES });
+      throw new Fault('diskFull', cause.message, { cause, causedBy: 'machine', neededBytes: IMAGE_BYTES });
     }
   }
 

@@ -75,18 +75,18 @@ export class MachineDisk {
     this.#reserved.delete(attempt);
   }
 
-  /** Runs a write that says how much space it lacks, and runs it again after making room. */
+  /** Runs a write that says how much free space it needs, and runs it again after making room. */
   async withRoom<Result>(write: () => Promise<Result>): Promise<Result> {
     for (let tries = 1; ; tries += 1) {
       try {
         return await write();
       } catch (error) {
-        const lacking = error instanceof Fault ? error.lackingBytes : null;
+        const needed = error instanceof Fault ? error.neededBytes : null;
         const room = this.#roomOrNull();
         // Nothing is removed for a write that would not fit on the empty disk.
-        if (lacking === null || room === null || room.free + lacking > room.total || tries === WRITE_TRIES) throw error;
+        if (needed === null || room === null || needed > room.total || tries === WRITE_TRIES) throw error;
         // Another caller may have freed the space, so the write is repeated even if this call frees nothing.
-        await this.#free(lacking + shareInBytes(room.total, AMPLE_FREE_SPACE));
+        await this.#free(needed + shareInBytes(room.total, AMPLE_FREE_SPACE) - room.free);
       }
     }
   }

@@ -45,7 +45,7 @@ describe('a job that fits on a small disk only without idle content', needs('con
     const { api } = cluster().node(0);
     const { id } = await api.submit({ command: ['true'], retry: 'never', ...spec });
     const { attempts } = await api.waitFinal(id);
-    expect(attempts, JSON.stringify(attempts)).toMatchObject([{ state: 'succeeded' }]);
+    expect(attempts, JSON.stringify(attempts.map(({ reason }) => reason))).toMatchObject([{ state: 'succeeded' }]);
   }
 
   beforeAll(async () => {

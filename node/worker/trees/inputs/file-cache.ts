@@ -235,7 +235,7 @@ export class FileCache {
     throw new Fault(
       'diskFull',
       `the disk is full: it has ${free} bytes left, some of which are reserved for the log, and no room for ${bytes} bytes of input files`,
-      { causedBy: 'machine', lackingBytes: bytes + shareInBytes(total, NEARLY_FULL) - free },
+      { causedBy: 'machine', neededBytes: bytes + shareInBytes(total, NEARLY_FULL) },
     );
   }
 

@@ -18,9 +18,9 @@ function setUp(free: number) {
   }));
   const disk = new MachineDisk({ room: () => ({ ...room }), idle: () => kinds, logger: pino({ level: 'silent' }) });
   const write = (bytes: number) => async () => {
-    if (bytes > room.free) throw new Fault('diskFull', 'full', { lackingBytes: bytes - room.free });
+    if (bytes > room.free) throw new Fault('diskFull', 'full', { neededBytes: bytes });
   };
-  return { disk, idle, write };
+  return { disk, idle, room, write };
 }
 
 it('removes idle content in its order, and only as much as a write lacks', async () => {
@@ -45,6 +45,11 @@ it('makes room for a blob store only if that is on the same disk', async () => {
 it('repeats a write for which another caller has made room', async () => {
   const { disk, write } = setUp(100);
   await expect(Promise.all([disk.withRoom(write(700)), disk.withRoom(write(700))])).resolves.toHaveLength(2);
+});
+
+it('repeats a large write if space has become free since its failure', async () => {
+  const { disk, room, write } = setUp(100);
+  await expect(disk.withRoom(() => write(900)().finally(() => (room.free = 1000)))).resolves.toBeUndefined();
 });
 
 it('makes room again for a write that has counted on what was removed for it', async () => {

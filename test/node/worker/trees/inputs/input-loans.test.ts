@@ -387,7 +387,7 @@ it('copies that links could replace take at most a sixteenth of the free space a
   const terms = { loan: 'job', borrowers: 'team', sharing: 'own', owner } as const;
   const lend = (idleBytes: number) =>
     machine.trees.lendInputs(parts, join(machine.root, 'job'), never, { ...terms, optionalBeside: idleBytes });
-  await expect(lend(11_000_000)).rejects.toMatchObject({ code: 'diskFull', lackingBytes: null });
+  await expect(lend(11_000_000)).rejects.toMatchObject({ code: 'diskFull', neededBytes: null });
   expect(await lend(13_000_000)).toBe(true);
 });
 
