@@ -49,7 +49,7 @@ const EXTRA = [
   'test/e2e/clients/{android-in-ci-jobs,client-browser,client-package,tests-in-ci-jobs}.test.ts',
   'test/e2e/cluster/{full-backup,upgrade-to-next}.test.ts',
   'test/e2e/console/{console,names}.test.ts',
-  'test/e2e/forges/false-statuses.test.ts',
+  'test/e2e/forges/{deployment-order,false-statuses}.test.ts',
   'test/e2e/installation/{dev,image-addresses,image-without-root,kubernetes}.test.ts',
   'test/e2e/jobs/{behind-others,compile,job-surroundings,preemption}.test.ts',
   'test/e2e/pools/{guides,local-sandboxes,slurm}.test.ts',
@@ -71,7 +71,7 @@ const RUN_ONCE = [
   // These choose their runners themselves.
   'test/e2e/clients/android-in-ci-jobs.test.ts',
   'test/e2e/gitlab/{job-view,registry}.test.ts',
-  'test/e2e/jobs/{adb-server,hold,job-surroundings,kept-inputs}.test.ts',
+  'test/e2e/jobs/{adb-server,hold,job-surroundings,kept-inputs,small-disk}.test.ts',
   // These run no job.
   'test/e2e/clients/every-field.test.ts',
   'test/conformance/build-events.test.ts',

@@ -13,6 +13,10 @@ export function pipelinePageTitle(pipeline: PipelineView): string {
   return pipelineLabel(pipeline) || `Pipeline ${shortId(pipeline.id)}`;
 }
 
+export function describeRefOfPipeline({ ref, fromFork }: PipelineView): string | null {
+  return fromFork ? `${ref} of a fork` : ref;
+}
+
 export function PipelineState({ pipeline: { status, problem, finishedAt } }: Props): VNode {
   return problem !== null && finishedAt === null ? <State state="stuck" tone="warn" /> : <State state={status} />;
 }

@@ -25,7 +25,7 @@ import { type Column, Table } from '../../ui/table.tsx';
 import { Ago, Span } from '../../ui/time.tsx';
 import { FailedTests } from './failed-tests.tsx';
 import { PipelineActions } from './pipeline-actions.tsx';
-import { PipelineCounts, PipelineState, pipelinePageTitle } from './pipeline-state.tsx';
+import { describeRefOfPipeline, PipelineCounts, PipelineState, pipelinePageTitle } from './pipeline-state.tsx';
 import { failedJobs, needsOf, type ShownPlan, shownStatus, shownJobState } from './plan.ts';
 import { Stages } from './stages.tsx';
 
@@ -109,7 +109,9 @@ function PipelineFacts({ pipeline, plan }: Props & { readonly plan: ShownPlan | 
         Project: project,
         Name: title !== undefined && name !== title && name,
         Repository: repository !== undefined && <a href={pathTo(['pipelines'], { repository })}>{repository}</a>,
-        Ref: ref !== null && <a href={pathTo(['pipelines'], { project, repository, ref })}>{ref}</a>,
+        Ref: ref !== null && (
+          <a href={pathTo(['pipelines'], { project, repository, ref })}>{describeRefOfPipeline(pipeline)}</a>
+        ),
         Commit: commit !== null && <Commit sha={commit} url={url} hasLocalChanges={localChanges} />,
         Author: author && <Author author={author} />,
         Source: source,
@@ -212,14 +214,18 @@ function PipelinePicture({ id, plan, picture: Picture }: PipelinePictureProps): 
   const bars = useMemo(() => {
     const spans = new Map(submitted.value?.map((bar) => [bar.id, bar.spans]));
     const needs = needsOf(plan);
-    return plan.items.map((item): Bar => ({
-      id: item.name,
-      label: item.name,
-      state: item.status === 'failed' && item.allowFailure ? 'allowedToFail' : shownJobState(item),
-      needs: needs.get(item.name) ?? [],
-      spans: spans.get(item.job ?? '') ?? ownSpans(item),
-      ...(item.job !== null && { href: pathTo(['jobs', item.job]) }),
-    }));
+    return plan.items.map((item): Bar => {
+      const isAllowed = item.status === 'failed' && item.allowFailure;
+      const attempts = spans.get(item.job ?? '') ?? ownSpans(item);
+      return {
+        id: item.name,
+        label: item.name,
+        state: isAllowed ? 'allowedToFail' : shownJobState(item),
+        needs: needs.get(item.name) ?? [],
+        spans: isAllowed ? attempts.map((span) => ({ ...span, state: 'allowedToFail' })) : attempts,
+        ...(item.job !== null && { href: pathTo(['jobs', item.job]) }),
+      };
+    });
   }, [plan, submitted.value]);
   return <Loaded query={submitted}>{() => <Picture bars={bars} />}</Loaded>;
 }

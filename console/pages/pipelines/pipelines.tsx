@@ -10,7 +10,7 @@ import { Empty, Page } from '../../ui/page.tsx';
 import { Loaded } from '../../ui/problem.tsx';
 import { type Column, Pager, Table } from '../../ui/table.tsx';
 import { Ago, Span } from '../../ui/time.tsx';
-import { PipelineCounts, PipelineState, pipelinePageTitle } from './pipeline-state.tsx';
+import { describeRefOfPipeline, PipelineCounts, PipelineState, pipelinePageTitle } from './pipeline-state.tsx';
 
 const PAGE_PIPELINES = 50;
 
@@ -38,7 +38,7 @@ const COLUMNS: readonly Column<PipelineView>[] = [
     cell: ({ repository }) =>
       repository !== undefined && <a href={pathTo(['pipelines'], { repository })}>{repository}</a>,
   },
-  { title: 'Ref', isOptional: true, cell: ({ ref }) => ref },
+  { title: 'Ref', isOptional: true, cell: describeRefOfPipeline },
   {
     title: 'Commit',
     isOptional: true,

@@ -26,6 +26,7 @@ export const pipelineView = z
       .optional()
       .describe('The path of the repository, as in `CI_PROJECT_PATH`. Absent below cluster level 6.'),
     localChanges: z.literal(true).optional().describe('Set if it runs on files or commits that were not pushed.'),
+    fromFork: z.literal(true).optional().describe('Set for the pull request of a fork. Its `ref` is a branch of that.'),
     event: z.string().optional().describe('The id of the event of a connected repository that has started it.'),
     sequence: count
       .optional()
@@ -207,6 +208,7 @@ export function toPipelineView(pipeline: Pipeline): PipelineView {
     ...(pipeline.title !== undefined && { title: pipeline.title }),
     ...(pipeline.repository !== undefined && { repository: pipeline.repository }),
     ...(pipeline.localChanges && { localChanges: true }),
+    ...(pipeline.fromFork && { fromFork: true }),
     ...(pipeline.event !== undefined && { event: pipeline.event }),
     ...(pipeline.sequence !== undefined && { sequence: pipeline.sequence }),
     record,

@@ -161,7 +161,7 @@ export const cancelRepositoryEvent = endpoint({
   path: '/v1/repository-events/:id/cancel',
   scope: 'jobs:write',
   own: 'project',
-  summary: 'Cancel a manual run that still waits for the forge or for pushes',
+  summary: 'Cancel a manual run that has no pipeline yet',
   params,
   responses: event,
   command: ({ params: { id } }) => ({ kind: 'cancelRepositoryEvent', event: id }),

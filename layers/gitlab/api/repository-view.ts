@@ -64,7 +64,10 @@ export const repositoryRequest = z.strictObject({
   clusterUrl: clusterUrlField
     .optional()
     .describe('The URL at which the forge and its users reach the cluster. A new connection needs it.'),
-  settings: settingsSchema.default({}).describe('An existing connection keeps the settings that are omitted.'),
+  settings: settingsSchema
+    .extend({ forkPool: identifier.nullish().describe('The pool of forks, or null for none.') })
+    .default({})
+    .describe('An existing connection keeps the settings that are omitted.'),
 });
 
 export const repositoryView = z

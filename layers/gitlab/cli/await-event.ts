@@ -12,25 +12,22 @@ const PIPELINE_POLL_MS = 2000;
 /**
  * Waits until an event has its pipeline or has ended. It returns one that is still `received` if the forge cannot be
  * read for too long, because a schedule would otherwise skip its later runs without ever failing.
- * @param signal cancels the event, or else the job that prepares it, or else its pipeline
+ * @param signal cancels the event, or else its pipeline
  * @throws the reason of the signal
  */
 export async function awaitEvent(
-  client: Pick<QuorateClient, 'call' | 'jobs' | 'pipelines'>,
+  client: Pick<QuorateClient, 'call' | 'pipelines'>,
   first: RepositoryEventView,
   signal: AbortSignal,
 ): Promise<RepositoryEventView> {
   const giveUpAt = performance.now() + LIMITS.repositoryRunWaitMs;
   let event = first;
   while (event.state === 'preparing' || (event.state === 'received' && performance.now() < giveUpAt)) {
-    const { job } = event;
     const params = { id: first.id };
-    if (signal.aborted && event.state === 'received')
+    if (signal.aborted)
       await retryRequest(() => client.call('POST /v1/repository-events/:id/cancel', { params })).catch(
         nullOn('wrongState'),
       );
-    else if (signal.aborted && job !== null)
-      await retryRequest(() => client.jobs.cancel(job)).catch(nullOn('alreadyFinal'));
     await sleep(POLL_MS);
     event = await retryRequest(() => client.call('GET /v1/repository-events/:id', { params }));
   }

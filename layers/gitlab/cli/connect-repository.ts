@@ -36,13 +36,13 @@ export async function connectRepository(context: ActionContext, url: string, opt
   const { forge, clusterUrl = known?.clusterUrl ?? client.url, images, forkPool, forkNetwork } = options;
   const { queue, isolation, cpu, memory, constraint, protectedTag } = options;
   const resources = omitUndefined({ cpu, memory });
-  const job = omitUndefined({ queue, isolation, resources, constraints: constraint && [...constraint] });
+  const job = omitUndefined({ queue, isolation, resources, constraints: constraint?.filter(Boolean) });
   const settings = omitUndefined({
     job,
     images,
-    forkPool,
+    forkPool: forkPool === '' ? null : forkPool,
     forkNetwork,
-    protectedTags: protectedTag && [...protectedTag],
+    protectedTags: protectedTag?.filter(Boolean),
   });
   const body = { project, url, token, clusterUrl, settings, ...omitUndefined({ forge, ca }) };
   const connected = await client.call('POST /v1/repositories', { body, repeat: 'always' });

@@ -41,7 +41,7 @@ export const REPO = defineCommand({
       epilog: `
   quorate repo connect https://git.example.org/shop/app --project shop < forge.token
 
-The command reads a token of the forge from standard input.`,
+The command reads a token of the forge from standard input. An empty value withdraws --protected-tag, --fork-pool or --constraint.`,
     },
     list: {
       description: 'list the connected repositories and their problems',

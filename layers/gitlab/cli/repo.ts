@@ -92,7 +92,7 @@ async function findRepository(
 }
 
 function formatRepository(
-  { url, project, owner, problem }: RepositoryView,
+  { url, project, owner, settings, problem }: RepositoryView,
   events: readonly RepositoryEventView[],
   columns: number | null,
 ): string {
@@ -100,6 +100,10 @@ function formatRepository(
     ['repository', url],
     ['project', project],
     ['runs as', owner],
+    ['protected tags', settings.protectedTags?.join(' ') || null],
+    ['constraints', settings.job?.constraints?.join(', ') || null],
+    ['pool of forks', settings.forkPool ?? null],
+    ['network of forks', settings.forkNetwork ?? null],
     ['problem', problem],
   ]);
   const rows = events.map((event) => [

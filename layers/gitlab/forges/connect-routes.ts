@@ -81,7 +81,10 @@ async function connect(
   const sealed = sealer.seal(forgeSecretsName(id), JSON.stringify({ token, webhookSecret }));
   const resources = { ...known?.settings.job?.resources, ...settings.job?.resources };
   const job = { ...known?.settings.job, ...settings.job, resources };
-  const merged = JSON.parse(JSON.stringify({ ...known?.settings, ...settings, job })) as Repository['settings'];
+  const forkPool = settings.forkPool === null ? undefined : (settings.forkPool ?? known?.settings.forkPool);
+  const merged = JSON.parse(
+    JSON.stringify({ ...known?.settings, ...settings, job, forkPool }),
+  ) as Repository['settings'];
   const command = {
     kind: 'connectRepository',
     id,

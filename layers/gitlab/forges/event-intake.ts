@@ -4,7 +4,14 @@ import type { JobView } from '../../../src/api/views/views.ts';
 import { assert, Rejection } from '../../../src/base/errors.ts';
 import type { JobId } from '../../../src/base/ids.ts';
 import { shorten } from '../../../src/base/text.ts';
-import { baseOfPush, isBranchEvent, isUnseenPush, nextOfBranch, noCommitLike } from '../rules/forges/branch-pushes.ts';
+import {
+  baseOfPush,
+  isBranchEvent,
+  isUnseenPush,
+  nextOfBranch,
+  noCommitLike,
+  wasOpenedAfter,
+} from '../rules/forges/branch-pushes.ts';
 import { isDeliveredPush, judgeEvent } from '../rules/forges/judge-event.ts';
 import { type Preparation, PREPARATION_EXITS, preparationSpec } from '../rules/forges/preparation.ts';
 import {
@@ -315,21 +322,25 @@ export class EventIntake {
 
   /**
    * Returns the variable that names the open pull requests of an event's branch, if it has any. Rules skip a push for
-   * their sake, so the forge must confirm each.
+   * their sake, so each must be older than the push, and the forge must confirm it.
    * @throws OutsideFailure
    */
   async #openRequestsOf(
     repository: Repository,
-    { ref }: EventWithRef,
+    event: EventWithRef,
     seen: SeenRef,
     signal: AbortSignal,
   ): Promise<VariableValues> {
+    const { ref } = event;
     const forge = this.#context.forges.clientOf(repository);
     const branch = seen.position.branches?.source ?? seen.variables['CI_COMMIT_BRANCH'];
+    const received = this.#tables.repositoryEvents.by.received.of(this.#id).from();
+    const later = received.filter((other) => other.ref === ref && other.restartedBy === undefined).toArray();
     const numberOf = (request: string): number => Number(request.replaceAll(/\D/g, ''));
     const numbers = seen.position.branches === undefined ? [] : [numberOf(ref)];
     for (const head of this.#tables.repositoryHeads.by.pullRequests.of(repository.id).from().toArray()) {
       if (head.branches?.source !== branch || head.ref === ref || numbers.length >= OPEN_REQUESTS_NAMED) continue;
+      if (isBranchEvent(event) && wasOpenedAfter(head, { ...event, ...seen.position }, later)) continue;
       if ((await forge.openPullRequest(numberOf(head.ref), signal)) !== null) numbers.push(numberOf(head.ref));
     }
     const names = numbers.map((number) => `${nameOfRepository(repository)}!${number}`);

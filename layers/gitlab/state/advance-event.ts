@@ -180,7 +180,13 @@ function acceptEvent(
     const precedesDeletion =
       earlier?.wasDeleted && (isRestarted || (event.pushedFrom !== undefined && !isCreation(event)));
     const doubt = isDoubted && { isDoubted, ...(earlier && { movedFrom: earlier.commit }) };
-    changes.put(repositoryHeads, headKey(head), { ...head, ...doubt, ...(precedesDeletion && { wasDeleted: true }) });
+    const opened = earlier === undefined ? { at: event.createdAt, commit: event.commit } : earlier.opened;
+    changes.put(repositoryHeads, headKey(head), {
+      ...head,
+      ...doubt,
+      ...(precedesDeletion && { wasDeleted: true }),
+      ...(position.branches && opened && { opened }),
+    });
     const reason = `the ${describeRef(event.ref)} has moved on to ${event.commit.slice(0, 8)}`;
     for (const replaced of replacedEvents(state, event)) abandonEvent(changes, replaced, reason);
   }

@@ -208,7 +208,7 @@ export const retryRepositoryEvent = defineLogCommand({
   },
 });
 
-/** Ends a manual run that has no job yet. One that has is cancelled through its job or pipeline. */
+/** Ends a manual run that has no pipeline yet. */
 export const cancelRepositoryEvent = defineLogCommand({
   kind: 'cancelRepositoryEvent',
   fields: { event: isKeyPart },
@@ -221,8 +221,10 @@ export const cancelRepositoryEvent = defineLogCommand({
   apply(changes, { event: id }) {
     const event = findEvent(changes.state, id);
     if (isRefusal(event)) return event;
-    if (isOfForge(event) || event.stage.kind !== 'received') return refuseStage(event, 'is no manual run that waits');
+    if (isOfForge(event) || (event.stage.kind !== 'received' && event.stage.kind !== 'preparing'))
+      return refuseStage(event, 'is no manual run that waits for its pipeline');
     putEvent(changes, { ...event, stage: { kind: 'ignored', reason: 'it was cancelled' } });
+    if (event.job !== undefined) cancelWithChildren(changes, event.job, 'the cancellation of its run');
     return DONE;
   },
 });

@@ -169,6 +169,7 @@ export const createPipeline = defineLogCommand({
       ...(repository && { repository }),
       ...(localChanges && { localChanges }),
       ...(event && { event }),
+      ...(ofEvent?.group.trust === 'fork' && { fromFork: true as const }),
       ...(ofEvent && { sequence: ofEvent.event.sequence }),
     };
     const created = { createdBy: caller.id, owner, createdAt: now.at, ...assignNumber(changes, project) };

@@ -39,6 +39,10 @@ const FOR_COMMAND: Readonly<Record<string, Advice>> = {
   logs: {
     notFound: 'list the existing ones: quorate job list; for a pipeline or group, use --group ID',
   },
+  repo: {
+    notFound: 'list the repositories: quorate repo list; list the events of one: quorate repo show NAME',
+    wrongState: 'see what has become of the event: quorate repo show NAME',
+  },
 };
 
 /** Maps a command to the list command that is suggested after `notFound`. */

@@ -118,6 +118,8 @@ export interface PipelineView {
   readonly repository?: string;
   /** Set if it runs on files or commits that were not pushed. */
   readonly localChanges?: true;
+  /** Set for the pull request of a fork. Its `ref` is a branch of that. */
+  readonly fromFork?: true;
   /** The id of the event of a connected repository that has started it. */
   readonly event?: string;
   /** Rises with each event of the same ref, in the order in which the cluster has read the ref. */
@@ -711,7 +713,7 @@ export interface LayerEndpoints {
     };
     readonly answer: PipelineView;
   };
-  /** Cancel a manual run that still waits for the forge or for pushes */
+  /** Cancel a manual run that has no pipeline yet */
   readonly 'POST /v1/repository-events/:id/cancel': {
     readonly params: {
       readonly id: string;
@@ -804,8 +806,8 @@ export interface LayerEndpoints {
             readonly images?: 'use' | 'ignore' | undefined;
             /** The tags that count as protected, such as `v*`. For branches, the forge decides. */
             readonly protectedTags?: readonly string[] | undefined;
-            /** The pool to which the jobs of forks are confined. */
-            readonly forkPool?: string | undefined;
+            /** The pool of forks, or null for none. */
+            readonly forkPool?: string | null | undefined;
             /** The network access of the jobs of forks. */
             readonly forkNetwork?: 'outgoing' | 'none' | undefined;
           }

@@ -75,3 +75,31 @@ it(
     expect(github.violations).toEqual([]);
   },
 );
+
+it(
+  'keeps the settings that a new connection omits, and withdraws the empty ones',
+  needs('githubDescription'),
+  async () => {
+    const github = await startGithub();
+    const { quorate } = await createTeam(cluster(), 'settings', github.url);
+    const copy = await projectFolder({ result: 'pass' });
+    copy.commit();
+    copy.git('push', github.folder, 'main');
+    const settingsAfter = async (...flags: string[]) => {
+      const { stdout } = await quorate(
+        ['repo', 'connect', github.url, '--forge', 'github', '--json', ...flags],
+        `${TOKEN}\n`,
+      );
+      const { protectedTags, forkPool, job } = JSON.parse(stdout).repository.settings;
+      return [protectedTags, forkPool, job.constraints];
+    };
+    await settingsAfter('--protected-tag', 'v*', '--fork-pool', 'forks', '--constraint', 'pool != forks');
+    expect(await settingsAfter()).toEqual([['v*'], 'forks', ['pool != forks']]);
+    expect(await settingsAfter('--protected-tag', '', '--fork-pool', '', '--constraint', '')).toEqual([
+      [],
+      undefined,
+      [],
+    ]);
+    await quorate(['repo', 'disconnect', github.url, '--force']);
+  },
+);

@@ -87,6 +87,19 @@ export function isUnseenPush(event: EventWithRef, all: readonly RepositoryEvent[
 }
 
 /**
+ * Returns whether a pull request was opened after a push to its branch, however late that push is examined.
+ * @param later the events of the branch that have not been examined yet
+ */
+export function wasOpenedAfter(
+  { opened }: Pick<RepositoryHead, 'opened'>,
+  push: Pick<RepositoryEvent, 'commit' | 'createdAt'>,
+  later: readonly Pick<RepositoryEvent, 'commit'>[],
+): boolean {
+  if (opened === undefined) return false;
+  return opened.at > push.createdAt || [push, ...later].some(({ commit }) => commit === opened.commit);
+}
+
+/**
  * Returns the commit from which the push of a branch or tag counts, which is its `CI_COMMIT_BEFORE_SHA`.
  * @param previous the event of the ref's head
  */

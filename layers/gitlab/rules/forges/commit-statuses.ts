@@ -41,7 +41,7 @@ export interface ShownStatus {
 export interface WantedStatus extends CommitStatus {
   /** Whether the status only replaces an existing one. */
   readonly isOptional?: boolean;
-  /** Whether the job is from an earlier push of this commit to the same branch, and the last one has not run it. */
+  /** Whether the job is from an earlier push of this commit or from a ref that is gone, and has not run since. */
   readonly isLeftOver?: boolean;
 }
 
@@ -138,8 +138,9 @@ export function joinJobStatuses(
     some.flatMap((facts) => statuses.get(facts) ?? []);
   const deciding = latest.filter((facts) => !isExcused(facts, latest));
   const pushed = new Set(deciding.flatMap(({ event }) => (isOfPush(event) ? [event.ref] : [])));
-  const earlier = of(all.filter((facts) => pushed.has(facts.event.ref) && !latest.includes(facts)));
-  const leftOver = earlier.map((status) => ({ ...status, isLeftOver: true }));
+  const isReplaced = (facts: EventFacts): boolean =>
+    (facts.isRefGone || pushed.has(facts.event.ref)) && !deciding.includes(facts);
+  const leftOver = of(all.filter(isReplaced)).map((status) => ({ ...status, isLeftOver: true }));
   const worstLast = of(deciding).toSorted((a, b) => STATES.indexOf(b.state) - STATES.indexOf(a.state));
   return [...byContext([...of(all), ...leftOver, ...worstLast]).values()];
 }
@@ -217,7 +218,7 @@ function isExcused(facts: EventFacts, all: readonly EventFacts[]): boolean {
   const others = all.filter(
     (other) => other !== facts && other.pipeline !== undefined && (isOfTag(event) || !isOfTag(other.event)),
   );
-  // A failure for a closed pull request or a deleted branch must not block a new one with the same commit.
+  // A failure for a closed pull request or a deleted branch must not block a new one that passes the same jobs.
   if (isRefGone && others.some((other) => other.isCurrent && isOfPush(other.event) === isOfPush(event))) return true;
   // Anyone can open and close a pull request for a commit that has long been tested.
   if (isRefGone && event.stage.kind === 'superseded' && !isOfPush(event) && others.length > 0) return true;

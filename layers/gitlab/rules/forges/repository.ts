@@ -1,5 +1,6 @@
 import type { Principal } from '../../../../src/access/auth.ts';
 import type { Secret } from '../../../../src/access/secret.ts';
+import type { Timestamp } from '../../../../src/base/time.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 
 /** The kinds of forges, by their API. Forgejo has that of Gitea. */
@@ -80,6 +81,8 @@ export interface RepositoryHead extends RefPosition {
   readonly isDoubted?: true;
   /** Where a doubted ref was before, unless it has appeared. */
   readonly movedFrom?: string;
+  /** When and at which commit the first event of a pull request has found it. Absent if it is older than the connection. */
+  readonly opened?: { readonly at: Timestamp; readonly commit: string };
   /** Set if the ref was back before the cluster could confirm its deletion. The delivery of its return counts as new. */
   readonly wasDeleted?: true;
 }

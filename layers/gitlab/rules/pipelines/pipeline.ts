@@ -51,6 +51,8 @@ export interface Pipeline extends PipelineSummary, PipelineSubject {
   readonly repository?: string;
   /** Set if it runs on files or commits that have not been pushed. */
   readonly localChanges?: true;
+  /** Set for the pull request of a fork, whose `ref` is no branch of the repository. */
+  readonly fromFork?: true;
   /** The id of the event of a connected repository that has started it. */
   readonly event?: string;
   /** The `sequence` of that event. */

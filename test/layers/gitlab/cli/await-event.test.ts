@@ -22,8 +22,8 @@ it.each([
   expect(await waiting).toEqual({ state: last });
 });
 
-it('an interrupt cancels a run that still waits', async () => {
-  let state = 'received';
+it.each(['received', 'preparing'])('an interrupt cancels a run that is %s', async (first) => {
+  let state = first;
   const call = async (route: string) => {
     if (route.endsWith('/cancel')) state = 'ignored';
     return { state, job: null, pipeline: null };
@@ -36,8 +36,10 @@ it('an interrupt cancels a run that still waits', async () => {
 it('an interrupt cancels the pipeline that a job has started just before its end', async () => {
   const cancelled: string[] = [];
   const client = {
-    call: async () => ({ state: 'started', job: 'j', pipeline: 'p' }),
-    jobs: { cancel: () => Promise.reject(new ApiError({ code: 'alreadyFinal', detail: 'ended' } as Problem, '')) },
+    async call(route: string) {
+      if (route.endsWith('/cancel')) throw new ApiError({ code: 'wrongState', detail: 'started' } as Problem, '');
+      return { state: 'started', job: 'j', pipeline: 'p' };
+    },
     pipelines: { cancel: async (id: string) => cancelled.push(id) },
   };
   const preparing = { id: 'e', state: 'preparing', job: 'j' };

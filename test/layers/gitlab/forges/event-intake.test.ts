@@ -33,6 +33,10 @@ function leader({ ref = 'refs/heads/main', isProtected = false } = {}) {
     listRefs: async () => ({ commits: new Map(current === 0 ? [] : [[ref, commitId(current)]]), defaultBranch: null }),
     isProtected: async () => isProtected,
     openPullRequests: async () => [],
+    openPullRequest: async (number: number) => {
+      const side = { sha: commitId(current), repo: { full_name: 'team/app', html_url: '' } };
+      return { id: number, number, title: '', head: { ...side, ref: 'main' }, base: { ...side, ref: 'release' } };
+    },
     contains: async (commit: string, earlier: string) => contains(numberOf(commit), numberOf(earlier)),
   };
   const context = {
@@ -469,6 +473,35 @@ it('starts no manual run that is cancelled while it waits', async () => {
   await branch.work(UNTIL_COMPARED);
   expect(branch.prepared()).toEqual([push]);
   expect(branch.replica.state.jobs.size).toBe(1);
+});
+
+it('cancels the job that prepares a manual run with it, which is no failure', async () => {
+  const { replica, work } = leader();
+  replica.local(REPOSITORY_COMMANDS.runRepository);
+  await work();
+  expect(replica.state.jobs.size).toBe(1);
+  expect(replica.local(REPOSITORY_COMMANDS.cancelRepositoryEvent)).toMatchObject([{ ok: true }]);
+  await work();
+  expect(replica.state.jobs.size).toBe(0);
+  const { repositoryEvents } = replica.state.of(GitlabTables);
+  expect(repositoryEvents.get(REPOSITORY_COMMANDS.runRepository.event)!.stage.kind).toBe('ignored');
+});
+
+it.each(['before', 'after'])('names a pull request only to later pushes, with deliveries %s its own', async (when) => {
+  const branch = leader();
+  const earlier = [branch.push(), branch.push(), branch.push()];
+  if (when === 'before') branch.deliver(earlier[1]!);
+  branch.replica.at += 1;
+  const request = { event: 'opened', ref: 'refs/pull/1/head', commit: commitId(4) };
+  branch.replica.system({ ...REPOSITORY_COMMANDS.receiveRepositoryEvent, ...request });
+  await branch.work(2);
+  branch.deliver(...earlier);
+  await branch.work();
+  branch.deliver(branch.push());
+  await branch.work();
+  const jobs = branch.events().flatMap(({ job }) => (job ? branch.replica.state.jobs.get(job)! : []));
+  const named = jobs.map(({ spec }) => JSON.parse(spec.stdin!).predefined.CI_OPEN_MERGE_REQUESTS);
+  expect(named).toEqual([undefined, undefined, undefined, expect.stringMatching(/!1$/)]);
 });
 
 it('ends all waiting pushes of a deleted branch', async () => {

@@ -193,6 +193,22 @@ describe('the status of a commit', () => {
     expect(joinJobStatuses([earlier, later], statuses)).toMatchObject([{ state }]);
   });
 
+  it.each([
+    [BRANCH, 'refs/heads/other', 'lint', 'failure'],
+    [BRANCH, 'refs/heads/other', 'test', 'success'],
+    [REQUEST, 'refs/pull/2/head', 'lint', 'failure'],
+    [REQUEST, 'refs/pull/2/head', 'test', 'success'],
+  ])('after a failed test of %s, which is gone, and a pipeline of %s with %s is a %s', (ref, other, name, state) => {
+    const all = [gone(ran(ref, 'failed')), ran(other, 'success')] as const;
+    const job = { id: 'j', kind: 'script', allowFailure: false } as const;
+    const statuses = new Map([
+      [all[0], jobStatuses(all[0].event, [{ ...job, name: 'test', status: 'failed' }])],
+      [all[1], jobStatuses(all[1].event, [{ ...job, name, status: 'success' }])],
+    ]);
+    const wanted = [overallStatus(all, LATER)!, ...joinJobStatuses(all, statuses)];
+    expect(missingStatuses(wanted, [], ['state'])[0]).toMatchObject({ context: 'quorate', state });
+  });
+
   it('stays a failure while the forge shows a failed job that no known pipeline has', () => {
     const facts = ran(BRANCH, 'success');
     const stateWith = (name: string) => {
