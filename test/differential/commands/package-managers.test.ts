@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { needs } from '../../support/needs/needs.ts';
-import { matches } from './printed-cases.ts';
+import { matches, nodeTests } from './printed-cases.ts';
 import { meeting, packageWith, runScript } from './run-script.ts';
 import { compareWorkspace, WORKSPACE } from './workspace.ts';
 
@@ -72,3 +72,18 @@ test('begins ids with the folder, and with the command if the folder has had ano
     '[p/a: node --test y.js (2)] y.js in p/a/y.js',
   ]);
 });
+
+test.each(['npx --workspaces', 'npm exec --workspaces --', 'npx -w p/a -w p/b'])(
+  '%s runs the tests of each package',
+  async (launcher) => {
+    const files = {
+      ...SHARED,
+      'p/a/package.json': member('a', 'true'),
+      'p/a/a.test.js': nodeTests({ a: 'true' }),
+      'p/b/package.json': member('b', 'true'),
+      'p/b/b.test.js': nodeTests({ b: 'false' }),
+    };
+    const run = await runScript(files, `${launcher} node --test`, ['--retries', '0']);
+    expect(run.cases, run.printed).toEqual(['[p/a] a.test.js#a passed', '[p/b] b.test.js#b failed']);
+  },
+);

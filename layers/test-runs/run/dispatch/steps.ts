@@ -308,9 +308,10 @@ export class Steps {
     const { waiting, tests } = request;
     if (waiting !== undefined) {
       await using listing = waiting;
+      // The files of the paused step grow once it continues.
+      const before = await listedUnits(await listing.paused());
       listing.select(this.#framework.select?.(tests) ?? '', this.#options);
       const outcome = await this.#follow(listing, request);
-      const before = await listedUnits(await listing.paused());
       const after = await listedUnits(await listing.ended);
       const error = 'the command started the framework again, and those tests did not run';
       return after.length > before.length ? { ...outcome, error } : outcome;

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import type { Detect, Framework, FrameworkRequest, Script } from '../common/framework.ts';
-import { findProgram } from '../common/invocation.ts';
+import { findProgram, mayBeValue } from '../common/invocation.ts';
 import { detectCtest } from '../cpp/ctest.ts';
 import { detectGoogleTest } from '../cpp/googletest.ts';
 import { detectCoverageTool } from './coverage-tool.ts';
@@ -31,7 +31,7 @@ export async function detectCommand(request: FrameworkRequest, detect: Detect): 
       (await detect(inner));
     return found && noticingNewEnvironment(found);
   };
-  const isScript = runsScripts(request.command) || startsOwnProgram(request);
+  const isScript = runsScripts(request.command) || runsInSeveralPackages(request.command) || startsOwnProgram(request);
   const direct = request.name === null && isScript ? null : await orWhole(detectAny)(request);
   const framework =
     direct ?? detectCtest(request, (reason) => undivided(request, reason)) ?? (await detectGoogleTestInScript(request));
@@ -60,4 +60,14 @@ async function detectGoogleTestInScript(request: FrameworkRequest): Promise<Fram
 function runsScripts(command: readonly string[]): boolean {
   const found = findProgram(command, /^(p?npm|yarn|g?make)$/);
   return found !== null && found.args[0] !== 'exec';
+}
+
+/** Returns whether a package manager starts its program once in each of several packages. */
+function runsInSeveralPackages(command: readonly string[]): boolean {
+  const args = findProgram(command, /^(p?npm|npx)$/)?.args ?? [];
+  const isProgram = (word: string, at: number): boolean =>
+    word !== 'exec' && !word.startsWith('-') && !mayBeValue(args.slice(0, at));
+  const options = args.slice(0, Math.max(0, args.findIndex(isProgram)));
+  const chosen = options.filter((word) => /^(-w|--workspace|-F|--filter)(=|$)/.test(word));
+  return chosen.length > 1 || options.some((word) => /^(--?ws|--workspaces(=true)?|-r|--recursive)$/.test(word));
 }

@@ -140,6 +140,7 @@ describe('steps in real shells', () => {
     ['a process without tests fails', `${BOTH}after() { [ -n "$1" ]; }`, 2, 'no failed test explains'],
     ['a later listing has more units', second('list c'), 2, 'did not run: c'],
     ['that listing ends after the last test', LATE, 2, 'did not run: c'],
+    ['it lists again, and ends late', 'after() { list c; await testsEnded; }', 1, 'started the framework again'],
     ['the command lists again', 'after() { list c; }', 1, 'started the framework again'],
   ])('fail the run if %s', async (_, scenario, workers, error) => {
     expect(await runScenario(scenario, workers)).toMatchObject({
