@@ -1,5 +1,10 @@
+import { execFileSync } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { startHere } from '../../support/command-line/command-here.ts';
 import { needs } from '../../support/needs/needs.ts';
+import { projectFolder } from '../../support/workloads/project-folder.ts';
 import { matches, nodeTests } from './printed-cases.ts';
 import { meeting, packageWith, runScript } from './run-script.ts';
 import { compareWorkspace, WORKSPACE } from './workspace.ts';
@@ -25,6 +30,29 @@ describe('with pnpm', needs('pnpm'), () => {
     };
     const run = await runScript(files, 'pnpm -r --workspace-concurrency=2 test');
     expect(run.cases, run.printed).toEqual(['[p/a] a.test.js#a passed', '[p/b] b.test.js#b passed']);
+  });
+
+  test.each([
+    ['current', 0],
+    ['outdated', 1],
+  ])('installs the %s dependencies of a workspace as often as alone', async (state, installations) => {
+    const project = await projectFolder({
+      'package.json': JSON.stringify({ scripts: { test: 'node --test', prepare: 'echo installs >>"$LOG"' } }),
+      'pnpm-workspace.yaml': 'packages: [p/*]\nverifyDepsBeforeRun: install',
+      'p/a/package.json': JSON.stringify({ name: 'a', dependencies: { b: 'workspace:*' } }),
+      'p/b/package.json': member('b', 'true'),
+      'a.test.js': nodeTests({ a: 'true' }),
+    });
+    const log = join((await projectFolder({})).path, 'log');
+    const env = { PATH: process.env['PATH']!, HOME: process.env['HOME']!, LOG: log };
+    // The machines of a cluster have other stores too.
+    execFileSync('pnpm', ['install', '--offline', '--store-dir', `${log}-store`], { cwd: project.path, env });
+    if (state === 'outdated') project.write({ 'p/a/package.json': member('a', 'true') });
+    writeFileSync(log, '');
+    const flags = ['-C', project.path, '--local', '--no-history', '--workers', '1'];
+    const { code, stderr } = await startHere(['test', ...flags, '--', 'pnpm', 'test'], env).ended;
+    expect(code, stderr).toBe(0);
+    expect(readFileSync(log, 'utf8')).toBe('installs\n'.repeat(installations));
   });
 
   test('leaves the output of a framework to the script that reads it', async () => {

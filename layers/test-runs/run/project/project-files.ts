@@ -21,6 +21,7 @@ import { sourcesInListedCheckout } from './listed-sources.ts';
 import { frameworkMayUse, frameworkUses } from './languages.ts';
 import { findLaunchedEnvironment, type LaunchedEnvironment, type PythonLauncher } from './launched-environment.ts';
 import type { ProjectLocation } from './locate-project.ts';
+import { hasCurrentPnpmModules, SKIP_PNPM_CHECK } from './pnpm-check.ts';
 import { pathInWorkFolder, foldersFrom, isWithin, type CopiedFolder, realPathOf } from './copied-folders.ts';
 import { environmentsInUse, importPathsOf } from './python-environments.ts';
 import type { RunSecrets } from './run-secrets.ts';
@@ -287,6 +288,7 @@ async function exportsFor(
     if (programs !== null) lines.push(`export PATH=${programs}:"$PATH"`);
     lines.push(...exportsForCopies({ VIRTUAL_ENV: env['VIRTUAL_ENV'] }, findCopy), ...certificateExports(env));
   }
+  if (hasCurrentPnpmModules(foldersFrom(folder), workers)) lines.push(SKIP_PNPM_CHECK);
   if (launched.kind === 'prepared') lines.push(launched.use);
   else if (launched.kind === 'here')
     lines.push(launched.use(copiedFolders([launched.path], folder, findCopy) ?? quote(launched.path)));

@@ -37,6 +37,9 @@ const FLAG_WITH_VALUE = /^(?:-[xpgIPD]|--(?:tests|exclude-task|project-dir|conso
 const TEST_TASK = /(?:^|:)(?:clean|test|\w+Test)$/;
 const BUILD_TASK = /(?:^|:)(?:check|build)$/;
 const UNDIVIDED_SETTING = /\b(?:useTestNG|maxRetries|ignoreFailures(?= *=? *true))/;
+/** Matches the words with which a build adds actions, or puts other tasks around its tests. */
+const OWN_STEP =
+  /\b(?:do(?:First|Last)|(?:before|after)Suite|dependsOn|isRequiredBy|finalizedBy(?![ (]+(?:tasks\.)?["']?jacocoTestReport\b(?!["']?,)))\b/;
 const CRASH = /Gradle Test Executor \d+' finished with non-zero exit value|Test process encountered an unexpected/;
 
 const Event = z.object({
@@ -56,10 +59,14 @@ type Event = z.infer<typeof Event>;
 
 const GRADLE: JavaTool = {
   name: 'gradle',
-  buildFiles: '-name build.gradle -o -name build.gradle.kts',
+  buildFiles: `-name '*.gradle' -o -name '*.gradle.kts'`,
   findReasonNotToDivide(scripts) {
     const setting = UNDIVIDED_SETTING.exec(scripts)?.[0];
     return setting && `the build uses ${setting}`;
+  },
+  findOwnStep(scripts) {
+    const word = OWN_STEP.exec(scripts)?.[0];
+    return word && `\`${word}\``;
   },
   step: (command) => ({
     script: `${shellWords(command.filter((word) => word !== '--configuration-cache'))} ${FLAGS}`,

@@ -54,6 +54,8 @@ export interface JavaTool {
   readonly buildFiles: string;
   /** Returns why these files rule out batches. The plugin also finds inherited settings, and then runs all classes. */
   findReasonNotToDivide(buildFiles: string): string | undefined;
+  /** Names a step of the build that may act outside of the project, and that each batch would repeat. */
+  findOwnStep(buildFiles: string): string | undefined;
   /** Whether the plugin will run all classes in any batch, so that there must be only one. */
   needsOneBatch?(buildFiles: string): boolean;
   /**
@@ -70,9 +72,11 @@ export interface JavaTool {
 }
 
 /** Returns the framework for a command of Maven or Gradle. */
-export function javaSuite(tool: JavaTool, { command, needsList = false, patterns }: FrameworkRequest): Framework {
+export function javaSuite(tool: JavaTool, request: FrameworkRequest): Framework {
+  const { command, needsList = false, patterns, hasConsent, split, runsAll } = request;
   const filter = new ExecutionFilter(patterns);
   let hasRun = false;
+  let ownStep: string | undefined;
   let listed: readonly Test[] = [];
   const { script, files } = tool.step(command);
   return {
@@ -91,14 +95,18 @@ find . -type f -path '*/src/*[tT]est/*' ! -path '*/src/*/src/*' | sort >"$QUORAT
       if (reason !== undefined) throw new NotDivided(reason, observerOf(tool));
       listed = tool.narrow?.(listed) ?? listed;
       const tests = [...listed, { id: OTHER_CLASSES, suite: OTHER_CLASSES, name: null, group: '.' }];
-      return tool.needsOneBatch?.(build) ? tests.map((test) => ({ ...test, unit: ALL_CLASSES })) : tests;
+      if (!hasConsent && split === null && !runsAll) ownStep = tool.findOwnStep(build);
+      return ownStep !== undefined || tool.needsOneBatch?.(build)
+        ? tests.map((test) => ({ ...test, unit: ALL_CLASSES }))
+        : tests;
     },
     configured() {
       const filteredLater = listed.map(({ id }) => id).filter((id) => filter.isUndecided(id));
-      if (filteredLater.length > 0) return { filteredLater };
+      const notices = ownStep !== undefined && { notices: [ownStepNotice(ownStep)] };
+      if (filteredLater.length > 0) return { ...notices, filteredLater };
       // An empty result passes only after a batch has run, because a filter that matches nothing may mean a class that
       // is not listed.
-      return hasRun ? { allowsEmpty: true } : {};
+      return { ...notices, ...(hasRun && { allowsEmpty: true }) };
     },
     run(tests) {
       hasRun = true;
@@ -109,6 +117,10 @@ find . -type f -path '*/src/*[tT]est/*' ! -path '*/src/*/src/*' | sort >"$QUORAT
     },
     readResults: (tests, result) => readBatch(tool, tests, { listed, filter, continues: needsList }, result),
   };
+}
+
+function ownStepNotice(step: string): string {
+  return `the classes run on one worker, because the build has ${step}; --workers N divides them, and repeats its steps for each batch`;
 }
 
 export function observerOf(tool: JavaTool): Observer {

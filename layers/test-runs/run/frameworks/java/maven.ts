@@ -34,6 +34,12 @@ const UNDIVIDED_SETTING =
  */
 const NEEDS_ANY_TEST = /(?<=^|\s)-Dtest=\S*|failIfNoTests(?=[>=]true|\s|$)/g;
 
+/** The goals that are known to touch only the project's folder, or to run after the phase `test` by default. */
+const HARMLESS_GOAL =
+  /^(?:compile|test-?[cC]ompile|test|prepare-agent|report|check|enforce|add-(?:test-)?(?:source|resource)|copy-resources|properties|manifest|bundle|revision|flatten|(?:test-)?jar(?:-no-fork)?|sign|shade|single|repackage|integration-test|verify)$/;
+const LATER_PHASE =
+  /<phase>\s*(?:(?:prepare-)?package|(?:pre-|post-)?integration-test|verify|install|deploy|site|none)\s*</;
+
 const SPECIFIES_TESTS = '-Dtest=';
 const PRINT_FIRST_ERROR = `grep -m 1 -F '[ERROR]' "$_log"`;
 
@@ -48,6 +54,7 @@ const MAVEN: JavaTool = {
   name: 'maven',
   buildFiles: '-name pom.xml -o -name maven.config',
   findReasonNotToDivide: findReasonInPoms,
+  findOwnStep: findOwnGoal,
   step: stepWithExtension,
   observe: readSurefireReports,
   selectorOf: (className, method) => [`-Dtest=${className}${method === null ? '' : `#${method}`}`],
@@ -71,6 +78,7 @@ export async function detectMaven(request: FrameworkRequest): Promise<Framework 
       return isFollowed ? { ...step, files: { ...step.files, followed: '' } } : step;
     },
     findReasonNotToDivide: (poms) => findReasonInPoms(relevant(poms), options.join(' ')),
+    findOwnStep: (poms) => findOwnGoal(poms, options.join(' ')),
     needsOneBatch: (poms) => [...args, poms].some((text) => relevant(text) !== text),
   };
   // The flag -q is removed, because only the log shows which class is running.
@@ -117,15 +125,29 @@ function findReasonInArguments(args: readonly string[]): string | undefined {
 function findReasonInPoms(poms: string, options = ''): string | undefined {
   const setting = UNDIVIDED_SETTING.exec(poms)?.[0];
   if (setting !== undefined) return `the build uses ${setting}`;
-  // Maven's settings can activate a profile too. The extension then finds its goals in the plan, and runs all classes.
-  const mayBeActive = (profile: string): boolean =>
-    profile.includes('<activation>') || options.includes(/<id>\s*([^<\s]*)/.exec(profile)?.[1] ?? '');
-  const [goal] = poms
-    .replace(/<profile>.*?<\/profile>/gs, (profile) => (mayBeActive(profile) ? profile : ''))
-    .split(/<\/?execution>/)
+  const [goal] = executionsOf(poms, options)
     .filter((execution) => execution.includes('<phase>test</phase>'))
     .flatMap((execution) => /<goal>(?!test<|report<)([\w-]+)/.exec(execution)?.[1] ?? []);
   return goal && `the goal \`${goal}\` runs after the tests`;
+}
+
+/** @param options the arguments of Maven, which may activate profiles */
+function findOwnGoal(poms: string, options = ''): string | undefined {
+  const goal = executionsOf(poms, options)
+    .filter((execution) => !LATER_PHASE.test(execution))
+    .flatMap((execution) => execution.match(/(?<=<goal>\s*)[\w-]+/g) ?? [])
+    .find((name) => !HARMLESS_GOAL.test(name));
+  return goal && `the goal \`${goal}\``;
+}
+
+/** Divides the text of the build files at their executions, without the profiles that are not active. */
+function executionsOf(poms: string, options: string): readonly string[] {
+  // Maven's settings can activate a profile too. The extension then finds its goals in the plan, and runs all classes.
+  const mayBeActive = (profile: string): boolean =>
+    profile.includes('<activation>') || options.includes(/<id>\s*([^<\s]*)/.exec(profile)?.[1] ?? '');
+  return poms
+    .replace(/<profile>.*?<\/profile>/gs, (profile) => (mayBeActive(profile) ? profile : ''))
+    .split(/<\/?execution>/);
 }
 
 function stepWithExtension(command: readonly string[]): TestStep {

@@ -122,6 +122,8 @@ async function list(found, workers, options) {
     thresholds ||
     (!testSequencer.includes('/@jest/test-sequencer/') && 'a sequencer') ||
     (workers === '1' && '--runInBand or `maxWorkers: 1`') ||
+    (jest.users.detectOpenHandles && '--detectOpenHandles') ||
+    (found.some(({ context }) => !context.config.runner.includes('/jest-runner/')) && 'a runner') ||
     batch.unknownReporter([...(reporters ?? []), testResultsProcessor]);
   // A sequencer may also leave files out.
   const files = serial || batch.runsAll ? await (await usersSequencer(options)).sort(found) : found;

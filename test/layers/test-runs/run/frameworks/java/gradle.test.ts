@@ -62,3 +62,15 @@ test.each(['gradle', 'gradle build', 'gradle test publish', 'gradle test --tests
     await expect(detectGradle(requestFor(command))).rejects.toHaveProperty('observer.readCases');
   },
 );
+
+test.each([
+  ['test.doLast { publish() }', false, 1],
+  ['test.dependsOn "resetDb"', false, 1],
+  ['test.dependsOn "resetDb"', true, 3],
+  ['test { finalizedBy jacocoTestReport, upload }', false, 1],
+  ['tasks.test { finalizedBy(tasks.jacocoTestReport) }', false, 3],
+])('a build with %s and the consent %s has %i units', async (build, hasConsent, units) => {
+  const gradle = (await detectGradle({ ...requestFor('gradle test'), hasConsent }))!;
+  const tests = await gradle.readList(await recorded(0, { list, build }));
+  expect(new Set(tests.map(({ id, unit = id }) => unit)).size).toBe(units);
+});

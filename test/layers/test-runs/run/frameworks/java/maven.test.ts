@@ -218,3 +218,18 @@ test.each([
 ])('runs a build with %s whole', async (pom, reason) => {
   await expect(open(pom)).rejects.toThrow(reason);
 });
+
+test.each([
+  ['<goal>migrate</goal>', false, 1],
+  ['<goal>migrate</goal>', true, 3],
+  ['<goal>prepare-agent</goal></goals><phase>validate</phase><goals><goal>exec</goal>', false, 1],
+  ['<goal>exec</goal></goals><phase>deploy</phase><goals>', false, 3],
+  ['<goal>prepare-agent</goal>', false, 3],
+])('a build with %s and the consent %s has %i units', async (goals, hasConsent, units) => {
+  const maven = (await detectMaven({ ...requestFor('mvn test'), hasConsent }))!;
+  const tests = await maven.readList(
+    await recorded(0, { list, build: `<execution><goals>${goals}</goals></execution>` }),
+  );
+  expect(new Set(tests.map(({ id, unit = id }) => unit)).size).toBe(units);
+  expect(maven.configured?.().notices).toEqual(units === 1 ? [expect.stringContaining('--workers N')] : undefined);
+});
