@@ -426,6 +426,16 @@ def pytest_sessionfinish(session, exitstatus):
     await expectAsAlone(files, `${PYTEST} -n 2`);
   });
 
+  test('starts no session of pytest whose hooks keep it whole', needs('pytest'), async () => {
+    const files = {
+      'test_a.py': 'def test_a(): pass',
+      'conftest.py': `import os
+def pytest_sessionstart(): ${noteInPython("'up'")}
+def pytest_sessionfinish(): ${noteInPython("'down'")}`,
+    };
+    expect((await runUnasked(files, PYTEST)).log).toEqual(['up', 'down']);
+  });
+
   test('does not start a manage.py without Django', needs('python'), async () => {
     await expectAsAlone({ 'manage.py': `import os\n${noteInPython("'ran'")}` }, `${PYTHON} manage.py test`);
   });

@@ -8,7 +8,8 @@ from typing import Any, Iterator
 
 import pytest
 
-SESSION_HOOKS = ("cmdline_main", "runtestloop", "sessionfinish", "terminal_summary", "unconfigure")
+INNER_HOOKS = ("runtestloop", "sessionfinish", "terminal_summary", "unconfigure")
+SESSION_HOOKS = ("cmdline_main", *INNER_HOOKS)
 # The session hooks of these plugins only report or clean up, or their checks are handled elsewhere. No observation can
 # replace this list: a hook that limits a sum over all tests does nothing in the listing, and nothing in any batch.
 KNOWN_PLUGINS = re.compile(
@@ -18,9 +19,9 @@ KNOWN_PLUGINS = re.compile(
 )
 
 
-def session_hooks(config: pytest.Config) -> Iterator[str]:
+def session_hooks(config: pytest.Config, names: tuple[str, ...] = SESSION_HOOKS) -> Iterator[str]:
     """Yields names such as `pytest_sessionfinish of conftest`."""
-    for name in SESSION_HOOKS:
+    for name in names:
         for hook in getattr(config.hook, "pytest_" + name).get_hookimpls():
             module = getattr(hook.function, "__module__", None) or hook.plugin_name
             is_known = KNOWN_PLUGINS.match(module) and not module.endswith("conftest")

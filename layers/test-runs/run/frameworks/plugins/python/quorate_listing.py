@@ -18,6 +18,7 @@ from quorate_step import IS_FOLLOWED, REQUEST, SPLIT, STOPS_BY_RUNNING_WHOLE, ST
 RELATIONS = ("dependency", "depends", "order", "run")
 RELATED = "<related>"
 GROUP = "xdist_group"
+JUDGING_HOOK = "%s may judge the whole session; --split file divides it"
 # The flags with which known plugins need the whole session, by the names of their options.
 SESSION_OPTIONS = {
     "lf": "--last-failed",
@@ -63,7 +64,7 @@ def reasons_for_one_process(session: pytest.Session, mode: str | None) -> Iterat
     if mode is None and reads_worker_name(session):
         yield "its tests ask for the name of a worker of xdist; -n divides it"
     if SPLIT != "file":
-        yield from ("%s may judge the whole session; --split file divides it" % hook for hook in session_hooks(config))
+        yield from (JUDGING_HOOK % hook for hook in session_hooks(config))
 
 
 def reads_worker_name(session: pytest.Session) -> bool:

@@ -14,7 +14,8 @@ import pytest
 from quorate_batch import Selector
 from quorate_cases import HookWrapper, Observer
 from quorate_coverage import Conclusion, CoveragePart
-from quorate_listing import xdist_mode
+from quorate_hooks import INNER_HOOKS, session_hooks
+from quorate_listing import JUDGING_HOOK, xdist_mode
 from quorate_remarks import Remarks
 from quorate_step import (
     IN,
@@ -24,6 +25,7 @@ from quorate_step import (
     IS_ONE_UNIT,
     LCOV,
     LEAVES_STOP_TO_FRAMEWORK,
+    NEEDS_LIST,
     PROJECT,
     REQUEST,
     RUNS_ALL,
@@ -39,6 +41,7 @@ from quorate_xdist import XdistSession
 TESTED_VERSIONS = ("7.", "8.", "9.")
 COLLECTION_THRESHOLD = 500_000
 WORKERS = os.environ.get("QUORATE_TEST_WORKERS", "1")
+PRINTING_OPTIONS = ("markers", "help", "version", "cacheshow")
 # Other code takes `workerinput` as the sign that a controller does the rest, so only these fixtures see it.
 WORKER_FIXTURES = ("testrun_uid", "django_db_modify_db_settings_xdist_suffix")
 
@@ -65,7 +68,8 @@ def may_be_read_later(folder: str) -> bool:
 
 
 def keeps_xdist(options: Namespace) -> bool:
-    return bool(RUNS_ALL and xdist_mode(options))
+    only_prints = any(getattr(options, name, None) for name in PRINTING_OPTIONS)
+    return bool(RUNS_ALL and xdist_mode(options) and not only_prints)
 
 
 def reports_with_users(options: Namespace) -> dict[str, str | None]:
@@ -130,6 +134,11 @@ def pytest_cmdline_main(config: pytest.Config) -> HookWrapper:
         register(Remarks())
         yield
         return
+    if STEP == "list" and not RUNS_ALL and not NEEDS_LIST:
+        for hook in session_hooks(config, INNER_HOOKS):
+            # The command will run whole, so this process ends before its session has had any effect.
+            note(JUDGING_HOOK % hook)
+            sys.exit()
     mode = xdist_mode(config.option)
     limit_failures(config.option.maxfail)
     override(config.option)
