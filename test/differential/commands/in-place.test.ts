@@ -460,3 +460,18 @@ DATABASES = {'default': {'ENGINE': 'django.db.backends.sqlite3', 'TEST': {'NAME'
   const tests = `DJANGO_SETTINGS_MODULE=settings ${PYTHON} manage.py test; echo $? >>${LOG}`;
   await expectAsAlone(files, `: >"$SHARED/db"; ${tests}; ls "$SHARED" >>${LOG}`);
 });
+
+test('a script that only starts pytest is retried away from a broken first worker', needs('pytest'), async () => {
+  const files = {
+    'conftest.py': "import os\nassert os.environ['QUORATE_TEST_WORKER'] != '1'",
+    'test_a.py': 'def test_a(): pass',
+    run: PYTEST,
+  };
+  const run = await runScript(files, 'sh run');
+  expect(run.cases, run.printed).toEqual(['sh run#sh run flaky', 'test_a#test_a passed']);
+});
+
+test('a start of pytest that only prints adds no case under xdist', needs('pytest'), async () => {
+  const files = { 'test_a.py': 'def test_a(): pass', run: `${PYTEST} -n 2 --markers; ${PYTEST}` };
+  expect((await runUnasked(files, 'sh run', ['--max-skipped', '0'])).code).toBe(0);
+});

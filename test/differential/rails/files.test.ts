@@ -180,6 +180,7 @@ end`;
   test.for([
     ['stops after a failure', ['--fail-fast'], ''],
     ['measures the coverage', [], 'require "coverage"; Coverage.start'],
+    ['after_run may judge', [], 'Minitest.after_run { }'],
     ['did not list', [], 'raise'],
   ] as const)('runs whole and says `%s`', async ([reason, args, helper]) => {
     const suite = await suiteOf({ ...application(helper), ...TESTS }, [...RAILS_TEST, ...args], { hasConsent: true });

@@ -42,6 +42,13 @@ export class NoTests extends NotDivided {
   }
 }
 
+/** The error for a start whose listing has failed, which may be the fault of its worker. */
+export class ListingFailed extends NotDivided {
+  constructor() {
+    super('it did not list its tests');
+  }
+}
+
 export interface DividedStartOptions {
   /** The start as the first worker has reported it. */
   readonly start: FrameworkStart;
@@ -167,7 +174,7 @@ export class DividedStart implements Entering {
       return scheduler;
     } catch (error) {
       // The framework explains such a failure best when it runs by itself.
-      if (error instanceof StepFailed || error instanceof WorkerLost) throw new NotDivided('it did not list its tests');
+      if (error instanceof StepFailed || error instanceof WorkerLost) throw new ListingFailed();
       throw error;
     }
   }

@@ -95,12 +95,16 @@ export async function runScript(
     ([pool, slots]) => ({ pool, slots, run: cleanup.use(new ScriptRun({ context, framework, script, cwd, slots })) }),
   );
   const runs = new Map(pools.map(({ pool, run }) => [pool, run]));
-  // Only the repetitions of a whole command have a use for further workers.
+  // A whole command has a use for further workers only for repetitions, and for a retry away from a broken one.
   const mayUseOthers = strategies.repetition !== undefined && workers.count !== undefined;
   const own: Site = {
     pools: site.pools,
     slots: pools.flatMap(({ slots, run }) => slots.slice(0, 1).map((slot) => run.leading(slot))),
-    laterSlots: mayUseOthers ? pools.map(({ slots, run }) => run.isWhole.then(() => slots.slice(1))) : [],
+    laterSlots: pools.map(async ({ slots, run }) => {
+      await run.isWhole;
+      if (mayUseOthers) return slots.slice(1);
+      return run.mayHaveBrokenWorker && strategies.retries !== 0 ? slots.slice(1, 2) : [];
+    }),
   };
   const onScheduled = (scheduler: Scheduler): void => onResults(new ScriptResults(scheduler, runs));
   let scheduler: Scheduler;

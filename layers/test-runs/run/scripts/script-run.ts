@@ -14,7 +14,7 @@ import { isFailed } from '../frameworks/common/plugin-events.ts';
 import { hasConsent, needsList } from '../settings/settings.ts';
 import type { CopyWorkspace } from '../workers/copy-workspace.ts';
 import { type FinishedStep, type Slot, type StepControl, withMethods } from '../workers/workspace.ts';
-import { DividedStart, NoTests, scopeOf } from './divided-start.ts';
+import { DividedStart, ListingFailed, NoTests, scopeOf } from './divided-start.ts';
 import { InterceptedScript } from './intercepted-script.ts';
 import type { StartAnswer } from './hooks.ts';
 import { Labels } from './labels.ts';
@@ -92,6 +92,7 @@ export class ScriptRun implements AsyncDisposable {
   #hasNoTests = false;
   /** Whether a framework that the script has started runs its tests itself. */
   #hasRefusals = false;
+  #mayHaveBrokenWorker = false;
 
   constructor(options: ScriptRunOptions) {
     const { context, framework, script, slots } = options;
@@ -123,6 +124,11 @@ export class ScriptRun implements AsyncDisposable {
   /** Whether none of the frameworks that the script has started has any tests. */
   get hasNoTests(): boolean {
     return this.#hasNoTests;
+  }
+
+  /** Whether the script only starts a framework, which has failed to list its tests and then by itself. */
+  get mayHaveBrokenWorker(): boolean {
+    return this.#mayHaveBrokenWorker;
   }
 
   /** Wraps a slot, so that its worker is the first worker, which runs the script with its starts intercepted. */
@@ -252,6 +258,8 @@ export class ScriptRun implements AsyncDisposable {
     if (refusals.length === 0) this.#notify(notDividedNotice(this.#options.script.id, reason));
     this.#hasRefusals = refusals.length > 0;
     this.#hasNoTests = refusals.length > 0 && refusals.every((notDivided) => notDivided instanceof NoTests);
+    this.#mayHaveBrokenWorker =
+      exitCode !== 0 && !this.#options.script.hasOtherSteps && refusals.some((one) => one instanceof ListingFailed);
     warnOfUnsplitCommand(this.#options.context, 'it');
     this.#state = 'whole';
     await this.#workers[Symbol.asyncDispose]();

@@ -42,7 +42,7 @@ export async function detectRails(request: FrameworkRequest): Promise<Framework 
     name: 'rails',
     startupMs: 3000,
     sharesProcess: true,
-    list: { script, files: PLUGIN },
+    list: { script, files: { ...PLUGIN, ...(split === 'file' && { split }) } },
     async readList(result) {
       const [note] = await Array.fromAsync(readStepLines(result, 'notes'));
       // Filters and the quarantine need the list, so with them the files stay in one process instead of running whole.

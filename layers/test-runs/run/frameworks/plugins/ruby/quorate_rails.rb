@@ -92,8 +92,15 @@ module QuorateRails
       # Minitest fails if a process finds no test with the name.
       return 'it selects tests by their names' if options[:filter] || options[:include]
       return 'it measures the coverage' if QuorateStep.measures_coverage?
+      return 'it profiles the tests' if options[:profile]
 
-      'it profiles the tests' if options[:profile]
+      'a block of after_run may judge all tests; --split file divides it' if !QuorateStep.input('split') && own_after_run?
+    end
+
+    def own_after_run?
+      blocks = Minitest.class_variable_defined?(:@@after_run) ? Minitest.class_variable_get(:@@after_run) : []
+      files = blocks.map { |block| File.expand_path(block.source_location&.first || '/') }
+      files.any? { |file| file.start_with?("#{Dir.pwd}/") && !file.include?('/gems/') }
     end
 
     def select_batch(files)
