@@ -30,7 +30,7 @@ export async function readSettings(
   const device = options.device ?? (read.android && 'android');
   return {
     ...read,
-    ...(split !== undefined && { split }),
+    ...(split !== undefined && { split, splitsOnlyToFilter: false }),
     directory,
     root: options.root,
     command,
@@ -111,6 +111,7 @@ async function overrideMarathonfile({ env }: CommandContext, options: TestOption
     strategies: { ...read.strategies, ...strategiesOf(options) },
     ...(filter.length + exclude.length > 0 && {
       split: 'test',
+      splitsOnlyToFilter: true,
       patterns: { filter, exclude },
       isExcluded,
       filter: (tests) =>

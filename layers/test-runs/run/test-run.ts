@@ -85,6 +85,7 @@ export async function openTestRun(dependencies: TestRunDependencies, given: Test
     name,
     list,
     split,
+    splitsOnlyToFilter: given.splitsOnlyToFilter === true,
     patterns: settings.patterns,
     needsList: needsList(settings),
     hasConsent: hasConsent(settings.workers) && settings.workers.count !== 1,

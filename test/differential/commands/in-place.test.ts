@@ -475,3 +475,13 @@ test('a start of pytest that only prints adds no case under xdist', needs('pytes
   const files = { 'test_a.py': 'def test_a(): pass', run: `${PYTEST} -n 2 --markers; ${PYTEST}` };
   expect((await runUnasked(files, 'sh run', ['--max-skipped', '0'])).code).toBe(0);
 });
+
+test.each([
+  [['--exclude', 'none'], 'files run on one worker because of'],
+  [['--exclude', 'none', '--split', 'file'], 'with up to 2 workers'],
+])('serial files with %j', async (flags, notice) => {
+  const files = { 'a.test.js': nodeTests({ a: 'true' }), 'b.test.js': nodeTests({ b: 'true' }) };
+  const run = await runScript(files, 'node --test --test-concurrency=1', flags);
+  expect(run.printed).toContain(notice);
+  expect(run.report.batches).toHaveLength(flags.includes('--split') ? 2 : 1);
+});

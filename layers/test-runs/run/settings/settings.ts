@@ -18,6 +18,8 @@ export interface BaseTestSettings {
   readonly marathonFilters?: string;
   /** Whether files and classes stay whole. Absent: the framework decides. */
   readonly split?: 'file' | 'test';
+  /** Whether `split` only lets filters select single tests, so that tests which are set to run serially still do. */
+  readonly splitsOnlyToFilter?: boolean;
   /** Labels of runners or devices. Each combination of their values is a pool. */
   readonly poolBy?: readonly string[];
   /** The name under which the history is stored. Absent: derived from the repository and the folder. */

@@ -1,5 +1,5 @@
 import type { BatchResults, CaseResult, Test } from '../../../../../src/testing/test.ts';
-import type { Framework, FrameworkRequest, TestStepResult } from '../common/framework.ts';
+import { isSplitRequested, type Framework, type FrameworkRequest, type TestStepResult } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
 import { NotDivided } from '../common/not-divided.ts';
 import { isFailed } from '../common/plugin-events.ts';
@@ -35,7 +35,7 @@ export interface EnvironmentTool {
  */
 export function environmentsFramework(request: FrameworkRequest, tool: EnvironmentTool): Framework {
   const { name, term, list, after = '', conclude } = tool;
-  const isSerial = tool.isParallel !== true && request.hasConsent !== true && request.split === null;
+  const isSerial = tool.isParallel !== true && request.hasConsent !== true && !isSplitRequested(request);
   const serialNotice = `the ${term}s of ${name} run in their order on one worker; --workers N divides them`;
   // The output is shown only for a single environment, because that of several would be interleaved.
   let isSingle = false;

@@ -256,6 +256,8 @@ export interface FrameworkRequest {
   readonly list: string | null;
   /** Whether files and classes stay whole, in a framework that can do both. If it is null, the framework decides. */
   readonly split: 'file' | 'test' | null;
+  /** Whether `split` follows from a filter, which is no request to divide serial tests. */
+  readonly splitsOnlyToFilter?: boolean;
   /** Whether the user may filter or quarantine tests, which a command that runs whole does not allow. */
   readonly needsList?: boolean;
   /** Whether the user has asked to divide even tests that their framework is set to run serially. */
@@ -276,6 +278,10 @@ export interface FrameworkRequest {
   readonly runsAll?: boolean;
   /** The patterns that select tests, for a framework whose ids are known only while the tests run. */
   readonly patterns?: TestPatterns | undefined;
+}
+
+export function isSplitRequested({ split, splitsOnlyToFilter }: FrameworkRequest): boolean {
+  return split !== null && splitsOnlyToFilter !== true;
 }
 
 /**

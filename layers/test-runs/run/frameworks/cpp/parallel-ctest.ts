@@ -2,7 +2,7 @@ import { isAbsolute } from 'node:path';
 import { z } from 'zod';
 import { parseJsonOrNull } from '../../../../../src/base/parse-json.ts';
 import type { BatchResults, Test, TestResult } from '../../../../../src/testing/test.ts';
-import type { Framework, FrameworkRequest, TestStepResult } from '../common/framework.ts';
+import { isSplitRequested, type Framework, type FrameworkRequest, type TestStepResult } from '../common/framework.ts';
 import { findProgram, shellWords } from '../common/invocation.ts';
 import { NotDivided } from '../common/not-divided.ts';
 import { withLogFiles, readStepLines } from '../common/step-files.ts';
@@ -45,7 +45,8 @@ const Listing = z.object({
 export async function detectParallelCtest(request: FrameworkRequest): Promise<Framework | null> {
   const { command, folder, split } = request;
   const { program, args } = findProgram(command, /^ctest$/) ?? { program: [], args: [] };
-  const mayDivide = program.length > 0 && (split !== null || PARALLEL.test(` ${args.join(' ')} `));
+  const isParallel = PARALLEL.test(` ${args.join(' ')} `);
+  const mayDivide = program.length > 0 && (split !== null || isParallel);
   const kept = mayDivide ? keptArguments(args) : null;
   if (kept === null) return null;
   const testFolder = args.includes('--test-dir') ? (args[args.lastIndexOf('--test-dir') + 1] ?? '.') : '.';
@@ -59,7 +60,12 @@ ${shellWords(command)} --show-only=json-v1 >"$QUORATE_TEST_OUT/list"`;
     batchTests: BATCH_TESTS,
     installed: namedBuilds(request),
     list: inOwnBuilds(request, list),
-    readList: (result) => readTests(result, (reason) => new NotDivided(reason, ctestObserver(request))),
+    async readList(result) {
+      const tests = await readTests(result, (reason) => new NotDivided(reason, ctestObserver(request)));
+      const fitsOneBatch = tests.map(({ id }) => id).join('|').length <= RELATED_LENGTH;
+      const isSerial = !isParallel && !isSplitRequested(request) && fitsOneBatch;
+      return isSerial ? tests.map((test) => ({ ...test, unit: RELATED_UNIT })) : tests;
+    },
     run(tests) {
       const names = `^(${tests.map(({ id }) => escapedForCtest(id)).join('|')})$`;
       const own = ['-j1', '--output-on-failure', '--no-tests=ignore', '-R', names];

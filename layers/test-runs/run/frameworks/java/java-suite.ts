@@ -1,6 +1,12 @@
 import type { BatchResults, CaseResult, Test } from '../../../../../src/testing/test.ts';
 import { hasFailure } from '../../../../../src/testing/verdicts.ts';
-import type { Framework, FrameworkRequest, TestStep, TestStepResult } from '../common/framework.ts';
+import {
+  isSplitRequested,
+  type Framework,
+  type FrameworkRequest,
+  type TestStep,
+  type TestStepResult,
+} from '../common/framework.ts';
 import { NotDivided, type Observer } from '../common/not-divided.ts';
 import { listedLines, withLogFiles, readStepLines } from '../common/step-files.ts';
 import { ExecutionFilter } from './executions.ts';
@@ -73,7 +79,7 @@ export interface JavaTool {
 
 /** Returns the framework for a command of Maven or Gradle. */
 export function javaSuite(tool: JavaTool, request: FrameworkRequest): Framework {
-  const { command, needsList = false, patterns, hasConsent, split, runsAll } = request;
+  const { command, needsList = false, patterns, hasConsent, runsAll } = request;
   const filter = new ExecutionFilter(patterns);
   let hasRun = false;
   let ownStep: string | undefined;
@@ -95,7 +101,7 @@ find . -type f -path '*/src/*[tT]est/*' ! -path '*/src/*/src/*' | sort >"$QUORAT
       if (reason !== undefined) throw new NotDivided(reason, observerOf(tool));
       listed = tool.narrow?.(listed) ?? listed;
       const tests = [...listed, { id: OTHER_CLASSES, suite: OTHER_CLASSES, name: null, group: '.' }];
-      if (!hasConsent && split === null && !runsAll) ownStep = tool.findOwnStep(build);
+      if (!hasConsent && !isSplitRequested(request) && !runsAll) ownStep = tool.findOwnStep(build);
       return ownStep !== undefined || tool.needsOneBatch?.(build)
         ? tests.map((test) => ({ ...test, unit: ALL_CLASSES }))
         : tests;

@@ -43,6 +43,7 @@ export async function detectNodeTest(request: FrameworkRequest): Promise<Framewo
     ...pluginSteps({
       split: request.split,
       options: {
+        splitsOnlyToFilter: request.splitsOnlyToFilter,
         reporters: args.join(' ').match(/(?<=--test-reporter[= ])\S+/g) ?? [],
         hasThresholds: threshold !== undefined,
         isSerial: lastFlagValue(args, /^--test-concurrency$/) === '1',

@@ -48,6 +48,7 @@ ${found.start} merge-reports "$QUORATE_TEST_IN/blobs" ${flags.map(quote).join(' 
     ...pluginSteps({
       split: request.split,
       options: {
+        splitsOnlyToFilter: request.splitsOnlyToFilter,
         updatesFiles,
         hasConsent: request.hasConsent,
         reporters: reporters?.split(','),

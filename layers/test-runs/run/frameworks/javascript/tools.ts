@@ -38,8 +38,9 @@ export async function detectJest(request: FrameworkRequest): Promise<Framework |
   };
 }
 
-function optionsOf({ needsList, hasPools, isFollowed, runsAll }: FrameworkRequest): Readonly<Record<string, unknown>> {
-  return { needsList, hasPools, isFollowed, runsAll };
+function optionsOf(request: FrameworkRequest): Readonly<Record<string, unknown>> {
+  const { needsList, hasPools, isFollowed, runsAll, splitsOnlyToFilter } = request;
+  return { needsList, hasPools, isFollowed, runsAll, splitsOnlyToFilter };
 }
 
 /**

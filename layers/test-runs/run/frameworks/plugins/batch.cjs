@@ -51,6 +51,8 @@ exports.isListing = () => !whole && !task && !exports.tests;
 /** The `PluginListing` of node-plugin.ts, if another process has listed. */
 exports.listing = listing;
 exports.split = split;
+/** Whether the user has asked to divide even the files that a setting keeps in one process. */
+exports.isSplitRequested = Boolean(split) && !options.splitsOnlyToFilter;
 /** The options that were derived from the command line (`NodePlugin.options`). */
 exports.options = options;
 /** Whether this process has all tests, so that the tool keeps its own order, limit of failures and coverage. */
@@ -126,7 +128,7 @@ exports.THRESHOLDS = 'its coverage thresholds need all tests';
 exports.serialNotice = (setting) => {
   if (exports.runsAll) return undefined;
   if (setting === exports.THRESHOLDS) return `the command runs on one worker, because ${setting}`;
-  return setting && !split
+  return setting && !exports.isSplitRequested
     ? `files run on one worker because of ${setting}; to divide them, add --split file`
     : undefined;
 };

@@ -129,7 +129,7 @@ async function list(config, root) {
     batch.unknownReporter(reporters) ||
     (isLimited(project) && "a project's `workers: 1`") ||
     (!options.hasConsent && limits.includes(ONE_WORKER) && ONE_WORKER);
-  const isSerial = (project) => !batch.split && (isOneBatch || serialSetting(project));
+  const isSerial = (project) => !batch.isSplitRequested && (isOneBatch || serialSetting(project));
 
   const fileOf = (test) => relative(config.rootDir, test.location.file);
   const ofHelper = listed.flatMap((one) => one.allTests()).find((test) => fileOf(test) !== describe(test).suite);

@@ -42,7 +42,7 @@ export function mergesCoverage(vitest) {
 function serialSetting({ config, vitest, vite }) {
   const root = vitest.config;
   if (hasThresholds(vitest) && !mergesCoverage(vitest)) return batch.THRESHOLDS;
-  if (batch.split) return undefined;
+  if (batch.isSplitRequested) return undefined;
   if (new Set(vitest.projects.map((one) => one.config.sequence.groupOrder)).size > 1) return '`sequence.groupOrder`';
   if (config.fileParallelism === false || root.fileParallelism === false) return '`fileParallelism: false`';
   if (!/^(Base|Random)Sequencer$/.test(root.sequence.sequencer.name)) return 'a sequencer';

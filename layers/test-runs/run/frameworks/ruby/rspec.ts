@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import type { Framework, FrameworkRequest } from '../common/framework.ts';
+import { isSplitRequested, type Framework, type FrameworkRequest } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
 import { NotDivided, type Observer } from '../common/not-divided.ts';
 import { readList, readResults } from '../common/plugin-events.ts';
@@ -34,10 +34,10 @@ export function observingRSpec(whole: string): Readonly<Record<string, string>> 
  * requests. Each batch loads all files, so that filters see all examples.
  */
 export async function detectRSpec(request: FrameworkRequest): Promise<Framework | null> {
-  const { command, name, split, needsList, isFollowed } = request;
+  const { command, name, needsList, isFollowed } = request;
   if (name !== 'rspec' && findRubyProgram({ command, name }, /^rspec$/) === null) return null;
   if (command.some((word) => word.startsWith('SPEC_OPTS='))) throw new NotDivided('it sets SPEC_OPTS');
-  const script = `${REQUIRE_PLUGIN} QUORATE_TEST_SPLIT=${split === null ? 'no' : 'yes'}\n${shellWords(command)}`;
+  const script = `${REQUIRE_PLUGIN} QUORATE_TEST_SPLIT=${isSplitRequested(request) ? 'yes' : 'no'}\n${shellWords(command)}`;
   let notices: readonly string[] = [];
   return {
     name: 'rspec',

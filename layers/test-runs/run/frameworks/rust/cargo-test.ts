@@ -3,7 +3,13 @@ import { basename } from 'node:path';
 import { Rejection } from '../../../../../src/base/errors.ts';
 import { shellCode } from '../../../../../src/base/shell-code.ts';
 import type { BatchResults, CaseResult, Test } from '../../../../../src/testing/test.ts';
-import type { Framework, FrameworkRequest, TestStep, TestStepResult } from '../common/framework.ts';
+import {
+  isSplitRequested,
+  type Framework,
+  type FrameworkRequest,
+  type TestStep,
+  type TestStepResult,
+} from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
 import { NotDivided, type Observer } from '../common/not-divided.ts';
 import { withLogFiles, readExitCode, readStepLines } from '../common/step-files.ts';
@@ -74,7 +80,7 @@ export async function detectCargoTest(request: FrameworkRequest): Promise<Framew
     },
   });
   const settings = `${command.join(' ')} RUST_TEST_THREADS=${request.env?.['RUST_TEST_THREADS'] ?? ''}`;
-  const isSerial = ONE_THREAD.test(settings) && request.hasConsent !== true && split === null;
+  const isSerial = ONE_THREAD.test(settings) && request.hasConsent !== true && !isSplitRequested(request);
   let programs: ReadonlyMap<string, Program> = new Map();
   return {
     name: 'cargo',
@@ -83,9 +89,10 @@ export async function detectCargoTest(request: FrameworkRequest): Promise<Framew
     usesCache: true,
     ownBuildFolder: 'target',
     ...((await updatesSnapshots(request)) && { updatesFiles: true }),
-    ...(split === 'test' && {
-      notices: ['--split test does not divide the binaries of cargo test; use cargo nextest'],
-    }),
+    ...(split === 'test' &&
+      isSplitRequested(request) && {
+        notices: ['--split test does not divide the binaries of cargo test; use cargo nextest'],
+      }),
     // A `runner` of the user's takes the place of ours, and must not run the tests during the listing.
     list: select([], [...command, ...(command.includes('--') ? [] : ['--']), '--list']),
     configured: () => ({ allowsEmpty: true, ...(isSerial && programs.size > 1 && { notices: [SERIAL_NOTICE] }) }),
