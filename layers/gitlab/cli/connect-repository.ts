@@ -47,6 +47,8 @@ export async function connectRepository(context: ActionContext, url: string, opt
   const body = { project, url, token, clusterUrl, settings, ...omitUndefined({ forge, ca }) };
   const connected = await client.call('POST /v1/repositories', { body, repeat: 'always' });
   await context.print({ value: connected, text: describeConnection(connected) });
+  const hasFreedForks = known?.settings.forkPool !== undefined && forkPool === '';
+  if (hasFreedForks) await context.print({ note: 'quorate: the jobs of forks are no longer confined to a pool' });
   return { note: await offerProtection(context, client, connected) };
 }
 

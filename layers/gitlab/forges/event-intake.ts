@@ -332,15 +332,15 @@ export class EventIntake {
     signal: AbortSignal,
   ): Promise<VariableValues> {
     const { ref } = event;
+    const { state } = this.#context.replica;
     const forge = this.#context.forges.clientOf(repository);
     const branch = seen.position.branches?.source ?? seen.variables['CI_COMMIT_BRANCH'];
-    const received = this.#tables.repositoryEvents.by.received.of(this.#id).from();
-    const later = received.filter((other) => other.ref === ref && other.restartedBy === undefined).toArray();
     const numberOf = (request: string): number => Number(request.replaceAll(/\D/g, ''));
     const numbers = seen.position.branches === undefined ? [] : [numberOf(ref)];
     for (const head of this.#tables.repositoryHeads.by.pullRequests.of(repository.id).from().toArray()) {
       if (head.branches?.source !== branch || head.ref === ref || numbers.length >= OPEN_REQUESTS_NAMED) continue;
-      if (isBranchEvent(event) && wasOpenedAfter(head, { ...event, ...seen.position }, later)) continue;
+      if (isBranchEvent(event) && wasOpenedAfter(head, { ...event, ...seen.position }, eventsOfRef(state, event)))
+        continue;
       if ((await forge.openPullRequest(numberOf(head.ref), signal)) !== null) numbers.push(numberOf(head.ref));
     }
     const names = numbers.map((number) => `${nameOfRepository(repository)}!${number}`);

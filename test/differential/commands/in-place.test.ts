@@ -485,3 +485,34 @@ test.each([
   expect(run.printed).toContain(notice);
   expect(run.report.batches).toHaveLength(flags.includes('--split') ? 2 : 1);
 });
+
+test('--framework django divides a script that starts the command `test`', needs('django'), async () => {
+  const tests = 'import unittest\nclass T(unittest.TestCase):\n    def test(self): assert __name__ == "test_a"';
+  const files = {
+    'runtests.py': `from django.core.management import execute_from_command_line
+execute_from_command_line(['runtests', 'test', '--settings=settings'])`,
+    'settings.py': '',
+    'test_a.py': tests,
+    'test_b.py': tests,
+  };
+  const run = await runScript(files, `${PYTHON} runtests.py`, ['--framework', 'django', '--retries', '0']);
+  expect(run.cases, run.printed).toEqual(['test_a.T#test passed', 'test_b.T#test failed']);
+  expect(run.report.batches).toHaveLength(2);
+});
+
+test.each(['--detectOpenHandles', '--runner=./runner.js'])(
+  'jest %s keeps its files together',
+  needs('jest'),
+  async (flag) => {
+    const jestRunner = `require(require('node:module').createRequire(require('node:fs').realpathSync(process.argv[1])).resolve('jest-runner'))`;
+    const files = {
+      'package.json': '{}',
+      'runner.js': `module.exports = class extends ${jestRunner}.default { isSerial = true; };`,
+      'a.test.js': "test('a', () => {})",
+      'b.test.js': "test('b', () => {})",
+    };
+    const run = await runScript(files, `jest ${flag}`);
+    expect(run.cases, run.printed).toEqual(['a.test.js#a passed', 'b.test.js#b passed']);
+    expect(run.report.batches).toHaveLength(1);
+  },
+);

@@ -101,7 +101,7 @@ test('begins ids with the folder, and with the command if the folder has had ano
   ]);
 });
 
-test.each(['npx --workspaces', 'npm exec --workspaces --', 'npx -w p/a -w p/b'])(
+test.each(['npx --workspaces', 'npm exec --workspaces --', 'npx -w p/a -w p/b', 'npx -w p'])(
   '%s runs the tests of each package',
   async (launcher) => {
     const files = {

@@ -147,6 +147,13 @@ end`;
     expect((await suite.run()).output.match(/ran \w/g)).toEqual(alone.output.match(/ran \w/g));
   });
 
+  test('runs a block of after_run once, after all tests', async () => {
+    const helper = `Minitest.after_run { File.write("#{ENV['SHARED']}/log", "#{$count}\\n", mode: "a") }`;
+    const counting = (name: string) => testFile(name, 'test("counts") { assert($count = $count.to_i + 1) }');
+    const files = { ...application(helper), 'test/a_test.rb': counting('A'), 'test/b_test.rb': counting('B') };
+    expect((await runScript(files, RAILS_TEST.join(' '))).log).toEqual(['2']);
+  });
+
   test('a filter is no request to divide', async () => {
     const suite = await suiteOf({ ...application(), ...TESTS }, RAILS_TEST, { split: 'test', needsList: true });
     expect(await suite.list()).toMatchObject([
@@ -180,7 +187,6 @@ end`;
   test.for([
     ['stops after a failure', ['--fail-fast'], ''],
     ['measures the coverage', [], 'require "coverage"; Coverage.start'],
-    ['after_run may judge', [], 'Minitest.after_run { }'],
     ['did not list', [], 'raise'],
   ] as const)('runs whole and says `%s`', async ([reason, args, helper]) => {
     const suite = await suiteOf({ ...application(helper), ...TESTS }, [...RAILS_TEST, ...args], { hasConsent: true });

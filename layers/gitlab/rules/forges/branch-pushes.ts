@@ -88,15 +88,17 @@ export function isUnseenPush(event: EventWithRef, all: readonly RepositoryEvent[
 
 /**
  * Returns whether a pull request was opened after a push to its branch, however late that push is examined.
- * @param later the events of the branch that have not been examined yet
+ * @param all the events of the branch
  */
 export function wasOpenedAfter(
   { opened }: Pick<RepositoryHead, 'opened'>,
-  push: Pick<RepositoryEvent, 'commit' | 'createdAt'>,
-  later: readonly Pick<RepositoryEvent, 'commit'>[],
+  push: RepositoryEvent,
+  all: readonly RepositoryEvent[],
 ): boolean {
   if (opened === undefined) return false;
-  return opened.at > push.createdAt || [push, ...later].some(({ commit }) => commit === opened.commit);
+  const isLater = (other: RepositoryEvent): boolean =>
+    wasAccepted(other) ? wasAccepted(push) && other.sequence > push.sequence : other.stage.kind === 'received';
+  return opened.at > push.createdAt || [push, ...all.filter(isLater)].some(({ commit }) => commit === opened.commit);
 }
 
 /**

@@ -41,7 +41,7 @@ export interface ShownStatus {
 export interface WantedStatus extends CommitStatus {
   /** Whether the status only replaces an existing one. */
   readonly isOptional?: boolean;
-  /** Whether the job is from an earlier push of this commit or from a ref that is gone, and has not run since. */
+  /** Whether the job is from an earlier push of this commit or from a branch or request that is gone, and has not run since. */
   readonly isLeftOver?: boolean;
 }
 
@@ -90,8 +90,9 @@ export function overallStatus(all: readonly EventFacts[], now: Timestamp): Wante
     },
     ...(facts.awaitsPullRequest ? [waitingForPullRequest(facts)] : []),
   ]);
-  // An earlier push of this commit may have had other changes, and its jobs may still fail.
-  const earlier = all.filter((facts) => !latest.includes(facts) && isOfPush(facts.event) && !isAtRest(facts));
+  // An earlier push of this commit, or a ref that is gone, may have had other jobs, and these may still fail.
+  const isEarlier = (facts: EventFacts): boolean => !latest.includes(facts) && isOfPush(facts.event);
+  const earlier = all.filter((facts) => (isEarlier(facts) || hasLeftJobs(facts)) && !isAtRest(facts));
   verdicts.push(...earlier.map((facts) => verdictOf(facts, now)).filter(({ state }) => state === 'pending'));
   const [first] = verdicts.toSorted((a, b) => b.weight - a.weight || STATES.indexOf(a.state) - STATES.indexOf(b.state));
   if (first === undefined) return null;
@@ -139,7 +140,7 @@ export function joinJobStatuses(
   const deciding = latest.filter((facts) => !isExcused(facts, latest));
   const pushed = new Set(deciding.flatMap(({ event }) => (isOfPush(event) ? [event.ref] : [])));
   const isReplaced = (facts: EventFacts): boolean =>
-    (facts.isRefGone || pushed.has(facts.event.ref)) && !deciding.includes(facts);
+    (hasLeftJobs(facts) || pushed.has(facts.event.ref)) && !deciding.includes(facts);
   const leftOver = of(all.filter(isReplaced)).map((status) => ({ ...status, isLeftOver: true }));
   const worstLast = of(deciding).toSorted((a, b) => STATES.indexOf(b.state) - STATES.indexOf(a.state));
   return [...byContext([...of(all), ...leftOver, ...worstLast]).values()];
@@ -236,6 +237,11 @@ function hidesUntestedRequest(facts: EventFacts, all: readonly EventFacts[], now
     !hasJobs(request) && !all.some((other) => other.event.ref === request.sourceRef && hasJobs(other));
   if (verdictOf(facts, now).state !== 'success') return false;
   return all.some((other) => other.isCurrent && !isOfPush(other.event) && isUntested(other));
+}
+
+/** Whether the failed jobs of an event still count although its ref is gone. Those of a tag often only publish. */
+function hasLeftJobs({ event, pipeline, isRefGone }: EventFacts): boolean {
+  return isRefGone && pipeline !== undefined && !isOfTag(event);
 }
 
 function isOfTag({ ref }: RepositoryEvent): boolean {

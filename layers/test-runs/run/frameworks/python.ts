@@ -84,8 +84,9 @@ export async function detectDjango(request: FrameworkRequest): Promise<Framework
       throw new NotDivided('its manage.py does not mention Django; --framework django divides it', OBSERVER);
     return { ...pythonFramework('django', found, request), startupMs: 2000 };
   }
-  if (request.name === 'django') throw new NotDivided("it is not Django's command `test`", OBSERVER);
-  return null;
+  if (request.name !== 'django') return null;
+  if (found !== null) throw new NotDivided("it is not Django's command `test`", OBSERVER);
+  return { ...pythonFramework('django', null, request), startupMs: 2000 };
 }
 
 /** Whether the program is a `manage.py` that may not start Django, and would then run its tests instead of listing them. */

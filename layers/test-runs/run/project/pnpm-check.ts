@@ -1,18 +1,25 @@
 import { statSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { z } from 'zod';
 import { readTextOrEmpty } from '../../../../node/platform/fs/files.ts';
 import { parseJsonOrNull } from '../../../../src/base/parse-json.ts';
 import type { WorkerSettings } from '../settings/settings.ts';
+import { isWithin } from './copied-folders.ts';
+import { entriesOrNone } from './ignored-files.ts';
 
 // From version 11, pnpm checks the dependencies before it runs a script, and installs them if they are outdated. Its
 // record of them has absolute paths, so every copy of a workspace looks outdated. The copy needs no check if the
 // original would pass it.
 
-export const SKIP_PNPM_CHECK = 'export pnpm_config_verify_deps_before_run=false';
+export const SKIP_PNPM_CHECK =
+  'export pnpm_config_verify_deps_before_run="${pnpm_config_verify_deps_before_run:-false}"';
 
 const STATE_FILE = 'node_modules/.pnpm-workspace-state-v1.json';
-const stateSchema = z.object({ lastValidatedTimestamp: z.number(), projects: z.record(z.string(), z.unknown()) });
+const stateSchema = z.object({
+  lastValidatedTimestamp: z.number(),
+  projects: z.record(z.string(), z.unknown()),
+  pnpmfiles: z.array(z.string()).default([]),
+});
 
 /**
  * Returns whether pnpm has installed or checked the dependencies since the last change of what defines them.
@@ -23,10 +30,22 @@ export function hasCurrentPnpmModules(folders: readonly string[], { prepare }: W
   for (const folder of folders) {
     const state = stateSchema.safeParse(parseJsonOrNull(readTextOrEmpty(join(folder, STATE_FILE)))).data;
     if (state === undefined) continue;
-    const manifests = [folder, ...Object.keys(state.projects)].map((project) => join(project, 'package.json'));
-    return [...manifests, join(folder, 'pnpm-lock.yaml'), join(folder, 'pnpm-workspace.yaml')].every(
-      (path) => (statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0) < state.lastValidatedTimestamp + 1,
-    );
+    const projects = Object.keys(state.projects);
+    // The workspace has moved since, or was installed in a container.
+    if (!projects.every((project) => isWithin(project, folder))) return false;
+    const patches = entriesOrNone(join(folder, 'patches')).map(({ name }) => join('patches', name));
+    const manifests = [folder, ...projects].map((project) => join(project, 'package.json'));
+    const files = [...manifests, ...state.pnpmfiles, ...patches, 'pnpm-lock.yaml', 'pnpm-workspace.yaml'];
+    return files.every((path) => changedAt(resolve(folder, path)) <= state.lastValidatedTimestamp);
   }
   return false;
+}
+
+/** Returns 0 for a missing file, and Infinity for one that cannot be examined. */
+function changedAt(path: string): number {
+  try {
+    return Math.floor(statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0);
+  } catch {
+    return Infinity;
+  }
 }

@@ -1,4 +1,5 @@
-import { resolve } from 'node:path';
+import { existsSync } from 'node:fs';
+import { basename, resolve } from 'node:path';
 import type { Detect, Framework, FrameworkRequest, Script } from '../common/framework.ts';
 import { findProgram, mayBeValue } from '../common/invocation.ts';
 import { detectCtest } from '../cpp/ctest.ts';
@@ -19,6 +20,8 @@ import { orWhole, undivided } from './whole-command.ts';
  */
 const OF_MACHINE = /^(PATH|HOME|TMPDIR|XDG_\w+|(DY)?LD_\w+)$/;
 
+const ALL_PACKAGES = /^(--?ws|--workspaces|--include-workspace-root|-r|--recursive)$/;
+
 /**
  * Returns the framework for any command: the framework that the command names, or else one that runs it as a script.
  * @param detect detects the frameworks themselves
@@ -31,7 +34,7 @@ export async function detectCommand(request: FrameworkRequest, detect: Detect): 
       (await detect(inner));
     return found && noticingNewEnvironment(found);
   };
-  const isScript = runsScripts(request.command) || runsInSeveralPackages(request.command) || startsOwnProgram(request);
+  const isScript = runsScripts(request.command) || runsInSeveralPackages(request) || startsOwnProgram(request);
   const direct = request.name === null && isScript ? null : await orWhole(detectAny)(request);
   const framework =
     direct ?? detectCtest(request, (reason) => undivided(request, reason)) ?? (await detectGoogleTestInScript(request));
@@ -63,11 +66,17 @@ function runsScripts(command: readonly string[]): boolean {
 }
 
 /** Returns whether a package manager starts its program once in each of several packages. */
-function runsInSeveralPackages(command: readonly string[]): boolean {
-  const args = findProgram(command, /^(p?npm|npx)$/)?.args ?? [];
-  const isProgram = (word: string, at: number): boolean =>
-    word !== 'exec' && !word.startsWith('-') && !mayBeValue(args.slice(0, at));
-  const options = args.slice(0, Math.max(0, args.findIndex(isProgram)));
-  const chosen = options.filter((word) => /^(-w|--workspace|-F|--filter)(=|$)/.test(word));
-  return chosen.length > 1 || options.some((word) => /^(--?ws|--workspaces(=true)?|-r|--recursive)$/.test(word));
+function runsInSeveralPackages({ command, folder }: FrameworkRequest): boolean {
+  const { program = [], args = [] } = findProgram(command, /^(p?npm|npx)$/) ?? {};
+  // Unlike the others, npm also reads the options after the program.
+  const isEnd = (word: string, at: number): boolean =>
+    basename(program.at(-1) ?? '') === 'npm'
+      ? word === '--'
+      : word !== 'exec' && !word.startsWith('-') && !mayBeValue([...program, ...args.slice(0, at)]);
+  const end = args.findIndex(isEnd);
+  const options = (end < 0 ? args : args.slice(0, end)).flatMap((word) => word.split('='));
+  const chosen = options.filter((_, at) => /^(-w|--workspace|-F|--filter)$/.test(options[at - 1] ?? ''));
+  const isParent = (path: string): boolean =>
+    existsSync(resolve(folder, path)) && !existsSync(resolve(folder, path, 'package.json'));
+  return chosen.length > 1 || chosen.some(isParent) || options.some((word) => ALL_PACKAGES.test(word));
 }

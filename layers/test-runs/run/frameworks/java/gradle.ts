@@ -37,9 +37,10 @@ const FLAG_WITH_VALUE = /^(?:-[xpgIPD]|--(?:tests|exclude-task|project-dir|conso
 const TEST_TASK = /(?:^|:)(?:clean|test|\w+Test)$/;
 const BUILD_TASK = /(?:^|:)(?:check|build)$/;
 const UNDIVIDED_SETTING = /\b(?:useTestNG|maxRetries|ignoreFailures(?= *=? *true))/;
-/** Matches the words with which a build adds actions, or puts other tasks around its tests. */
-const OWN_STEP =
-  /\b(?:do(?:First|Last)|(?:before|after)Suite|dependsOn|isRequiredBy|finalizedBy(?![ (]+(?:tasks\.)?["']?jacocoTestReport\b(?!["']?,)))\b/;
+/** Matches the words with which a build puts actions or other tasks before its tests. */
+const OWN_STEP = /\b(?:doFirst|beforeSuite|isRequiredBy|dependsOn(?![ (]{1,9}(?:tasks\.)?["']?test\b(?!["']?,)))\b/;
+/** Matches those with which it puts them after its tests. The report of JaCoCo stays in the project. */
+const LATER_STEP = /\b(?:doLast|afterSuite|finalizedBy(?![ (]{1,9}(?:tasks\.)?["']?jacocoTestReport\b(?!["']?,)))\b/;
 const CRASH = /Gradle Test Executor \d+' finished with non-zero exit value|Test process encountered an unexpected/;
 
 const Event = z.object({
@@ -59,15 +60,14 @@ type Event = z.infer<typeof Event>;
 
 const GRADLE: JavaTool = {
   name: 'gradle',
-  buildFiles: `-name '*.gradle' -o -name '*.gradle.kts'`,
+  buildFiles: '-name build.gradle -o -name build.gradle.kts',
+  scriptFiles: `-name '*.gradle' -o -name '*.gradle.kts'`,
   findReasonNotToDivide(scripts) {
     const setting = UNDIVIDED_SETTING.exec(scripts)?.[0];
     return setting && `the build uses ${setting}`;
   },
-  findOwnStep(scripts) {
-    const word = OWN_STEP.exec(scripts)?.[0];
-    return word && `\`${word}\``;
-  },
+  findOwnStep: (scripts) => findWord(OWN_STEP, scripts),
+  findLaterStep: (scripts) => findWord(LATER_STEP, scripts),
   step: (command) => ({
     script: `${shellWords(command.filter((word) => word !== '--configuration-cache'))} ${FLAGS}`,
     files: { 'quorate.gradle': INIT_SCRIPT },
@@ -88,6 +88,12 @@ export async function detectGradle(request: FrameworkRequest): Promise<Framework
   if (tasks.length === 0 || !tasks.every((task) => TEST_TASK.test(task) || (needsList && BUILD_TASK.test(task))))
     throw new NotDivided('only test tasks are divided', observerOf(GRADLE));
   return { ...javaSuite(GRADLE, request), conclude: checkRequiredTasks };
+}
+
+function findWord(pattern: RegExp, scripts: string): string | undefined {
+  const code = scripts.split('\n').filter((line) => !/^(?:\/\/|\*)/.test(line.trimStart()));
+  const word = pattern.exec(code.join('\n'))?.[0];
+  return word && `\`${word}\``;
 }
 
 /** Returns a failing step if a task that requires tests has found none in any batch, and otherwise null. */

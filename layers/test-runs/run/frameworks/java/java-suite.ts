@@ -58,10 +58,14 @@ export interface JavaTool {
   readonly name: string;
   /** An expression of `find` for the files that configure the build. */
   readonly buildFiles: string;
+  /** An expression of `find` for further files that can add steps to the build. */
+  readonly scriptFiles?: string;
   /** Returns why these files rule out batches. The plugin also finds inherited settings, and then runs all classes. */
   findReasonNotToDivide(buildFiles: string): string | undefined;
   /** Names a step of the build that may act outside of the project, and that each batch would repeat. */
   findOwnStep(buildFiles: string): string | undefined;
+  /** Names a step that may follow the tests, and that must not run after only some of them have passed. */
+  findLaterStep?(buildFiles: string): string | undefined;
   /** Whether the plugin will run all classes in any batch, so that there must be only one. */
   needsOneBatch?(buildFiles: string): boolean;
   /**
@@ -79,10 +83,10 @@ export interface JavaTool {
 
 /** Returns the framework for a command of Maven or Gradle. */
 export function javaSuite(tool: JavaTool, request: FrameworkRequest): Framework {
-  const { command, needsList = false, patterns, hasConsent, runsAll } = request;
+  const { command, needsList = false, patterns } = request;
   const filter = new ExecutionFilter(patterns);
   let hasRun = false;
-  let ownStep: string | undefined;
+  let notice: string | undefined;
   let listed: readonly Test[] = [];
   const { script, files } = tool.step(command);
   return {
@@ -91,7 +95,8 @@ export function javaSuite(tool: JavaTool, request: FrameworkRequest): Framework 
     sharesProcess: true,
     usesCache: true,
     list: {
-      script: `find . -name src -prune -o -type f \\( ${tool.buildFiles} \\) -exec cat {} + >"$QUORATE_TEST_OUT/build"
+      script: `${joining(tool.buildFiles, 'build')}
+${tool.scriptFiles === undefined ? '' : joining(tool.scriptFiles, 'scripts')}
 find . -type f -path '*/src/*[tT]est/*' ! -path '*/src/*/src/*' | sort >"$QUORATE_TEST_OUT/list"`,
     },
     async readList(result) {
@@ -101,14 +106,15 @@ find . -type f -path '*/src/*[tT]est/*' ! -path '*/src/*/src/*' | sort >"$QUORAT
       if (reason !== undefined) throw new NotDivided(reason, observerOf(tool));
       listed = tool.narrow?.(listed) ?? listed;
       const tests = [...listed, { id: OTHER_CLASSES, suite: OTHER_CLASSES, name: null, group: '.' }];
-      if (!hasConsent && !isSplitRequested(request) && !runsAll) ownStep = tool.findOwnStep(build);
-      return ownStep !== undefined || tool.needsOneBatch?.(build)
+      const scripts = await Array.fromAsync(readStepLines(result, 'scripts'));
+      notice = noticeOfSteps(tool, request, [build, ...scripts].join('\n'));
+      return notice !== undefined || tool.needsOneBatch?.(build)
         ? tests.map((test) => ({ ...test, unit: ALL_CLASSES }))
         : tests;
     },
     configured() {
       const filteredLater = listed.map(({ id }) => id).filter((id) => filter.isUndecided(id));
-      const notices = ownStep !== undefined && { notices: [ownStepNotice(ownStep)] };
+      const notices = notice !== undefined && { notices: [notice] };
       if (filteredLater.length > 0) return { ...notices, filteredLater };
       // An empty result passes only after a batch has run, because a filter that matches nothing may mean a class that
       // is not listed.
@@ -125,8 +131,20 @@ find . -type f -path '*/src/*[tT]est/*' ! -path '*/src/*/src/*' | sort >"$QUORAT
   };
 }
 
-function ownStepNotice(step: string): string {
-  return `the classes run on one worker, because the build has ${step}; --workers N divides them, and repeats its steps for each batch`;
+/** Returns a command that joins the files which an expression of `find` matches into one output of the step. */
+function joining(files: string, output: string): string {
+  return `find . -name src -prune -o -type f \\( ${files} \\) -exec cat {} + >"$QUORATE_TEST_OUT/${output}"`;
+}
+
+/** Returns why the steps of a build keep its classes in one batch, if they do. */
+function noticeOfSteps(tool: JavaTool, request: FrameworkRequest, build: string): string | undefined {
+  if (request.runsAll || isSplitRequested(request)) return undefined;
+  const noticeOf = (step: string, flag: string): string =>
+    `the classes run on one worker, because the build has ${step}; ${flag} divides them, and repeats its steps for each batch`;
+  const later = tool.findLaterStep?.(build);
+  if (later !== undefined) return noticeOf(later, '--split file');
+  const own = request.hasConsent ? undefined : tool.findOwnStep(build);
+  return own && noticeOf(own, '--workers N');
 }
 
 export function observerOf(tool: JavaTool): Observer {

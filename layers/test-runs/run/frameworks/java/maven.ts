@@ -135,7 +135,7 @@ function findReasonInPoms(poms: string, options = ''): string | undefined {
 function findOwnGoal(poms: string, options = ''): string | undefined {
   const goal = executionsOf(poms, options)
     .filter((execution) => !LATER_PHASE.test(execution))
-    .flatMap((execution) => execution.match(/(?<=<goal>\s*)[\w-]+/g) ?? [])
+    .flatMap((execution) => Array.from(execution.matchAll(/<goal>\s*([\w-]+)/g), ([, name = '']) => name))
     .find((name) => !HARMLESS_GOAL.test(name));
   return goal && `the goal \`${goal}\``;
 }
@@ -145,8 +145,12 @@ function executionsOf(poms: string, options: string): readonly string[] {
   // Maven's settings can activate a profile too. The extension then finds its goals in the plan, and runs all classes.
   const mayBeActive = (profile: string): boolean =>
     profile.includes('<activation>') || options.includes(/<id>\s*([^<\s]*)/.exec(profile)?.[1] ?? '');
-  return poms
-    .replace(/<profile>.*?<\/profile>/gs, (profile) => (mayBeActive(profile) ? profile : ''))
+  const parts = poms.split(/(?=<profile>)|(?<=<\/profile>)/);
+  const isInactive = (part: string): boolean =>
+    part.startsWith('<profile>') && part.endsWith('</profile>') && !mayBeActive(part);
+  return parts
+    .filter((part) => !isInactive(part))
+    .join('')
     .split(/<\/?execution>/);
 }
 

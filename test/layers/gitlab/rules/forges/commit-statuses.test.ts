@@ -110,6 +110,7 @@ describe('the status of a commit', () => {
       [gone(ran(BRANCH, 'failed')), ran('refs/tags/v1', 'success')],
       'failure',
     ],
+    ['a deleted branch that still runs', [gone(ran(BRANCH, 'running')), ran('refs/heads/b', 'success')], 'pending'],
     ['a superseded push beside a tag', [past(ran(BRANCH, 'canceled')), ran('refs/tags/v1', 'success')], 'error'],
     ['a pull request without jobs beside a tag', [withoutJobs(REQUEST), ran('refs/tags/v1', 'success')], 'error'],
     [
@@ -196,6 +197,7 @@ describe('the status of a commit', () => {
   it.each([
     [BRANCH, 'refs/heads/other', 'lint', 'failure'],
     [BRANCH, 'refs/heads/other', 'test', 'success'],
+    ['refs/tags/v1', BRANCH, 'lint', 'success'],
     [REQUEST, 'refs/pull/2/head', 'lint', 'failure'],
     [REQUEST, 'refs/pull/2/head', 'test', 'success'],
   ])('after a failed test of %s, which is gone, and a pipeline of %s with %s is a %s', (ref, other, name, state) => {

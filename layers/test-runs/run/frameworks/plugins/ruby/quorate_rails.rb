@@ -84,6 +84,7 @@ module QuorateRails
     def list(files, options)
       QuorateStep.list(files, [files.empty? ? 'it has no tests' : reason_to_stay_together(options)])
       Minitest::Runnable.runnables.clear
+      after_run_blocks.delete_if { |block| own?(block) }
       Minitest.parallel_executor = Executor.new
     end
 
@@ -93,14 +94,19 @@ module QuorateRails
       return 'it selects tests by their names' if options[:filter] || options[:include]
       return 'it measures the coverage' if QuorateStep.measures_coverage?
       return 'it profiles the tests' if options[:profile]
+      return if QuorateStep.input('split') || after_run_blocks.none? { |block| own?(block) }
 
-      'a block of after_run may judge all tests; --split file divides it' if !QuorateStep.input('split') && own_after_run?
+      'a block of after_run may judge all tests; --split file divides it'
     end
 
-    def own_after_run?
-      blocks = Minitest.class_variable_defined?(:@@after_run) ? Minitest.class_variable_get(:@@after_run) : []
-      files = blocks.map { |block| File.expand_path(block.source_location&.first || '/') }
-      files.any? { |file| file.start_with?("#{Dir.pwd}/") && !file.include?('/gems/') }
+    def after_run_blocks
+      Minitest.class_variable_defined?(:@@after_run) ? Minitest.class_variable_get(:@@after_run) : []
+    end
+
+    # Returns whether a block is of the application, and not of a gem.
+    def own?(block)
+      file = File.expand_path(block.source_location&.first || '/')
+      file.start_with?("#{Dir.pwd}/") && !file.include?('/gems/')
     end
 
     def select_batch(files)

@@ -64,7 +64,9 @@ test.each(['gradle', 'gradle build', 'gradle test publish', 'gradle test --tests
 );
 
 test.each([
-  ['test.doLast { publish() }', false, 1],
+  ['test.doLast { publish() }', true, 1],
+  ['// no doLast', false, 3],
+  ['jacocoTestReport { dependsOn test }', false, 3],
   ['test.dependsOn "resetDb"', false, 1],
   ['test.dependsOn "resetDb"', true, 3],
   ['test { finalizedBy jacocoTestReport, upload }', false, 1],
