@@ -436,6 +436,22 @@ def pytest_sessionfinish(): ${noteInPython("'down'")}`,
     expect((await runUnasked(files, PYTEST)).log).toEqual(['up', 'down']);
   });
 
+  test.for([
+    ['a nested conftest.py', 'deep/conftest.py', 'def pytest_sessionfinish(session): publish(session)'],
+    [
+      'a plugin that is registered late',
+      'conftest.py',
+      `class Late:
+    def pytest_sessionstart(self): pass
+    def pytest_sessionfinish(self, session): publish(session)
+def pytest_configure(config): config.pluginmanager.register(Late())`,
+    ],
+  ] as const)('does not make %s publish', needs('pytest'), async ([, file, hook]) => {
+    const publish = `import os\ndef publish(session):\n    if not session.testsfailed: ${noteInPython("'published'")}`;
+    const files = { 'deep/test_a.py': 'def test_a(): assert 0', [file]: `${publish}\n${hook}` };
+    expect(await runUnasked(files, PYTEST, ['--retries', '0'])).toMatchObject({ code: 1, log: [] });
+  });
+
   test('does not start a manage.py without Django', needs('python'), async () => {
     await expectAsAlone({ 'manage.py': `import os\n${noteInPython("'ran'")}` }, `${PYTHON} manage.py test`);
   });
@@ -516,3 +532,16 @@ test.each(['--detectOpenHandles', '--runner=./runner.js'])(
     expect(run.report.batches).toHaveLength(1);
   },
 );
+
+test.for([
+  ['', 'sys.exit(3)', 'True'],
+  ['failed = []', 'failed.append(1)', 'not failed'],
+  ['', "os.environ['BROKEN'] = '1'", "'BROKEN' not in os.environ"],
+] as const)('the sessions of nox share their process: %s %s', needs('nox'), async ([state, check, condition]) => {
+  const noxfile = `import nox, os, sys\n${state}
+@nox.session(python=False)
+def check(session):\n    ${check}
+@nox.session(python=False)
+def release(session):\n    if ${condition}: ${noteInPython("'released'")}`;
+  await expectAsAlone({ 'noxfile.py': noxfile }, 'nox');
+});

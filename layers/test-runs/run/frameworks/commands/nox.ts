@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { parseJsonOrNull } from '../../../../../src/base/parse-json.ts';
-import type { Framework, FrameworkRequest } from '../common/framework.ts';
+import { type Framework, type FrameworkRequest, isSplitRequested } from '../common/framework.ts';
 import { findFramework } from '../common/invocation.ts';
 import { environmentsFramework, flagsOf, sharesCoverage, sortArguments } from './environments.ts';
 import { NotDivided } from '../common/not-divided.ts';
@@ -19,6 +19,18 @@ const FLAGS = {
   dropped: flagsOf('--(no|force)color'),
 };
 const IMPORT = /(?:^|;)[ \t]*(?:from +([\w.]+) +)?import +(\([^)]*\)|[^\n;#]*)/gm;
+/** Matches the code with which a session can end the process of nox, or leave something in it for later sessions. */
+const USES_PROCESS = new RegExp(
+  [
+    /(?<!session\.)\b_?exit\(|\bSystemExit\b|\bKeyboardInterrupt\b|\batexit\b|\bos\.chdir\(/,
+    /^[ \t]+(?:global |os\.environ(?:\[[^\]\n]*\] *=[^=]|\.(?:update|setdefault|pop)\())/,
+    /^[ \t]+(?:[A-Z_]\w*)(?:\[[^\]\n]*\]|\.\w+) *[+|]?=[^=]/,
+    /^\w+(?::[^=\n]*)? *= *(?:\[\]|\{\}|(?:set|dict|list)\(\)|\{[^\n]*\b(?:False|None)\b)/,
+  ]
+    .map(({ source }) => source)
+    .join('|'),
+  'm',
+);
 const Sessions = z.array(z.object({ session: z.string() }));
 
 /**
@@ -33,6 +45,8 @@ export function detectNox(request: FrameworkRequest): Framework | null {
   if (/\.notify\(|\brequires\s*=/.test(noxfile)) throw new NotDivided('its sessions start each other');
   if (/\bstop_on_first_error\s*=(?!\s*False\s*(?:#|$))/m.test(noxfile))
     throw new NotDivided('it stops after a failed session');
+  if (!request.needsList && !request.hasConsent && !isSplitRequested(request) && USES_PROCESS.test(noxfile))
+    throw new NotDivided('its sessions may need one process; --workers N divides them');
   // Each session is a top-level function. If any session shares coverage data, all must run on one worker.
   const isOneUnit = noxfile.split(/^(?=def )/m).some(sharesCoverage);
   const nox = (...own: string[]): string[] => [...found.program, '--nocolor', ...args.kept, ...own, ...args.positional];

@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 from quorate_cases import HookWrapper, attachments_of, cases_of, group_of, id_of, names_of, outside_case
 from quorate_coverage_data import export_coverage_run
+from quorate_hooks import spare_hooks
 from quorate_listing import listed_collector, listed_items, reasons_for_one_process, reasons_to_run_whole, test_of
 from quorate_step import (
     IS_ONE_UNIT,
@@ -94,6 +95,8 @@ class Selector:
         selection = self.select(session)
         if selection is None:
             self.has_only_listed = bool(session.items) and not session.testsfailed
+            if self.has_only_listed:
+                spare_hooks(session)
             session.items = []
             # A hook must not take this session for one that has passed, so it ends like one without tests.
             session.testscollected = 0

@@ -8,7 +8,8 @@ from typing import Any, Iterator
 
 import pytest
 
-INNER_HOOKS = ("runtestloop", "sessionfinish", "terminal_summary", "unconfigure")
+LAST_HOOKS = ("sessionfinish", "terminal_summary", "unconfigure")
+INNER_HOOKS = ("runtestloop", *LAST_HOOKS)
 SESSION_HOOKS = ("cmdline_main", *INNER_HOOKS)
 # The session hooks of these plugins only report or clean up, or their checks are handled elsewhere. No observation can
 # replace this list: a hook that limits a sum over all tests does nothing in the listing, and nothing in any batch.
@@ -21,12 +22,29 @@ KNOWN_PLUGINS = re.compile(
 
 def session_hooks(config: pytest.Config, names: tuple[str, ...] = SESSION_HOOKS) -> Iterator[str]:
     """Yields names such as `pytest_sessionfinish of conftest`."""
+    for name, module, _ in unknown_hooks(config, names):
+        yield "pytest_%s of %s" % (name, module)
+
+
+def spare_hooks(session: pytest.Session) -> None:
+    """Keeps the hooks from taking a session that has only listed its tests for one that has passed."""
+    manager = session.config.pluginmanager
+    plugins = {hook.plugin_name: hook.plugin for _, _, hook in unknown_hooks(session.config, LAST_HOOKS)}
+    for plugin in plugins.values():
+        # A plugin that has started something must get to end it.
+        if hasattr(plugin, "pytest_sessionstart") or hasattr(plugin, "pytest_configure"):
+            session.testsfailed = 1
+        else:
+            manager.unregister(plugin)
+
+
+def unknown_hooks(config: pytest.Config, names: tuple[str, ...]) -> Iterator[tuple[str, str, Any]]:
     for name in names:
         for hook in getattr(config.hook, "pytest_" + name).get_hookimpls():
             module = getattr(hook.function, "__module__", None) or hook.plugin_name
             is_known = KNOWN_PLUGINS.match(module) and not module.endswith("conftest")
             if not (is_known or (name == "cmdline_main" and has_returned(hook))):
-                yield "pytest_%s of %s" % (name, module)
+                yield name, module, hook
 
 
 def has_returned(hook: Any) -> bool:

@@ -110,6 +110,14 @@ def override(options: Namespace) -> None:
     vars(options).update({name: value for name, value in values.items() if hasattr(options, name)})
 
 
+def end_listing_for_hooks(config: pytest.Config) -> None:
+    """Ends a listing before its session has had any effect, if a hook makes the command run whole."""
+    if STEP == "list" and not RUNS_ALL and not NEEDS_LIST:
+        for hook in session_hooks(config, INNER_HOOKS):
+            note(JUDGING_HOOK % hook)
+            sys.exit()
+
+
 @pytest.hookimpl(hookwrapper=True)
 def pytest_load_initial_conftests(early_config: pytest.Config) -> HookWrapper:
     if STEP != "observe":
@@ -134,11 +142,7 @@ def pytest_cmdline_main(config: pytest.Config) -> HookWrapper:
         register(Remarks())
         yield
         return
-    if STEP == "list" and not RUNS_ALL and not NEEDS_LIST:
-        for hook in session_hooks(config, INNER_HOOKS):
-            # The command will run whole, so this process ends before its session has had any effect.
-            note(JUDGING_HOOK % hook)
-            sys.exit()
+    end_listing_for_hooks(config)
     mode = xdist_mode(config.option)
     limit_failures(config.option.maxfail)
     override(config.option)
