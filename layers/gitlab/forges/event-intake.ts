@@ -198,12 +198,8 @@ export class EventIntake {
     const variables = { ...(await this.#openRequestsOf(repository, event, seen, signal)), ...seen.variables };
     // The trust in an overtaken push is decided when it is first accepted.
     const isDecided = isOvertaken && event.restartedBy !== undefined;
-    const isTooEarly = async (): Promise<boolean> =>
-      isOvertaken &&
-      seen.trust === 'protected' &&
-      (await mayPrecedeProtection(replica.state, forge, event, present.position.commit, signal));
-    const isDoubted =
-      !isDecided && ((await isTooEarly()) || (await this.#isDoubted(repository, event, seen, head, signal)));
+    const isTooEarly = isOvertaken && seen.trust === 'protected' && mayPrecedeProtection(replica.state, event);
+    const isDoubted = !isDecided && (isTooEarly || (await this.#isDoubted(repository, event, seen, head, signal)));
     const isOfPush = isOfForge(event) && parseRef(event.ref).kind !== 'pullRequest';
     const base = isOfPush ? { before: baseOfPush(event, seen.position.commit, head, previous) } : {};
     const step: EventStep =

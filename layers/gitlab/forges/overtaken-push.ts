@@ -68,22 +68,11 @@ export function asOfRun(
 /**
  * Returns whether an overtaken push may be older than the protection of its branch. A maintainer who protects a branch
  * has seen its present commit, but perhaps not one that it has reverted or lost.
- * @param current the commit at which the forge has the branch now
- * @throws OutsideFailure
  */
-export async function mayPrecedeProtection(
-  state: ClusterState,
-  forge: Pick<ForgeClient, 'contains'>,
-  event: EventWithRef,
-  current: string,
-  signal: AbortSignal,
-): Promise<boolean> {
+export function mayPrecedeProtection(state: ClusterState, event: EventWithRef): boolean {
   const { repositoryHeads, repositoryEvents } = state.of(GitlabTables);
   const head = repositoryHeads.get(headKey(event));
-  if (head?.isDoubted) return true;
-  const earlier = repositoryEvents.get(head?.event ?? '')?.acceptedAs;
-  if (earlier !== undefined) return earlier !== 'protected';
-  return !(await forge.contains(current, event.commit ?? current, signal));
+  return head?.isDoubted === true || repositoryEvents.get(head?.event ?? '')?.acceptedAs !== 'protected';
 }
 
 /** Returns whether a restarted push is no longer the last one, and can get its pipeline before those of the later ones. */

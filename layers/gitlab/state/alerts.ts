@@ -53,13 +53,15 @@ export function notePipelineResult(changes: ChangeSet, pipeline: Pipeline): void
   const known = alerts.get(alertKey({ project, subject }));
   if (hasFailed && status !== 'failed' && known?.hasFailed === true && known.createdAt === createdAt) return;
   // A pipeline that has not run its deployment cannot make up for one that has failed.
-  if (!hasFailed && status === 'manual' && known?.wasPlayed && known.createdAt !== createdAt) return;
+  const passedJobs = pipeline.counts.success ?? 0;
+  const hasRunMore = known?.createdAt === createdAt && passedJobs > (known.passedJobs ?? 0);
+  if (!hasFailed && status === 'manual' && known?.wasPlayed && !hasRunMore) return;
   const words = ['pipeline', `${project}#${number ?? id}`, repository, ref, commit?.slice(0, 8)];
   noteResult(changes, {
     project,
     subject,
     hasFailed,
-    ...(wasPlayed && { wasPlayed }),
+    ...(wasPlayed && { wasPlayed, passedJobs }),
     createdAt,
     name: words.filter(Boolean).join(' '),
     page: `pipelines/${id}`,

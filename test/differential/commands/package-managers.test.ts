@@ -35,6 +35,7 @@ describe('with pnpm', needs('pnpm'), () => {
   test.each([
     ['current', 0],
     ['outdated', 1],
+    ['incomplete', 1],
   ])('installs the %s dependencies of a workspace as often as alone', async (state, installations) => {
     const project = await projectFolder({
       'package.json': JSON.stringify({ scripts: { test: 'node --test', prepare: 'echo installs >>"$LOG"' } }),
@@ -48,6 +49,7 @@ describe('with pnpm', needs('pnpm'), () => {
     // The machines of a cluster have other stores too.
     execFileSync('pnpm', ['install', '--offline', '--store-dir', `${log}-store`], { cwd: project.path, env });
     if (state === 'outdated') project.write({ 'p/a/package.json': member('a', 'true') });
+    if (state === 'incomplete') project.write({ 'p/c/package.json': member('c', 'true') });
     writeFileSync(log, '');
     const flags = ['-C', project.path, '--local', '--no-history', '--workers', '1'];
     const { code, stderr } = await startHere(['test', ...flags, '--', 'pnpm', 'test'], env).ended;

@@ -114,6 +114,32 @@ describe('the deployments of a connected repository', { ...needs('gitea', 'sandb
     expect((await jobNamed('deploy > apply')).spec.resourceGroup).toBe(holder.spec.resourceGroup);
   });
 
+  it('cancels the retry of an older deployment that a newer one has passed', async () => {
+    const script = 'test ! -e slow || { until test -e go; do sleep 0.1; done; false; }';
+    const repo = await connectNew(cluster(), gitea, 'retried', {
+      deploy: { script, environment: 'production', retry: 1 },
+    });
+    const commit = repo.push('release', { slow: '' });
+    const older = await waitUntil('the deployment', async () => {
+      const [pipeline] = (await repo.client.pipelines.list({ commit })).items;
+      return (pipeline && (await repo.client.jobs.list({ group: pipeline.id, state: ['running'] })).items[0]) ?? null;
+    });
+    repo.copy.git('rm', 'slow');
+    expect(await repo.verdictOf(repo.push('release', { quick: '' }))).toBe('success');
+    await repo.quorate([
+      'exec',
+      older.id,
+      '--',
+      'sh',
+      '-c',
+      'touch "$(dirname "$(find "$PWD" -name slow | head -n 1)")/go"',
+    ]);
+    expect(await repo.client.jobs.wait(older.id)).toMatchObject({
+      state: 'cancelled',
+      attempts: [{ state: 'failed' }],
+    });
+  });
+
   it('cancels the delayed deployment of an older commit, which would follow that of a newer one', async () => {
     const rules = [{ exists: ['slow'], when: 'delayed', start_in: '1 hour' }, { when: 'on_success' }];
     const deploy = { script: 'true', environment: 'production', resource_group: 'live', rules };

@@ -98,7 +98,11 @@ export function wasOpenedAfter(
   if (opened === undefined) return false;
   const isLater = (other: RepositoryEvent): boolean =>
     wasAccepted(other) ? wasAccepted(push) && other.sequence > push.sequence : other.stage.kind === 'received';
-  return opened.at > push.createdAt || [push, ...all.filter(isLater)].some(({ commit }) => commit === opened.commit);
+  const ofOpening = all.filter(({ id, commit }) => id !== push.id && commit === opened.commit);
+  if (opened.at > push.createdAt) return true;
+  // The branch may return to the commit at which the request was opened.
+  if (ofOpening.some((other) => wasAccepted(other) && !isLater(other))) return false;
+  return push.commit === opened.commit || ofOpening.some(isLater);
 }
 
 /**

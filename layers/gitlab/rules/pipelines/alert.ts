@@ -28,6 +28,8 @@ export interface RunResult {
   readonly hasFailed: boolean;
   /** Set if a user has played or retried a job of the pipeline, so that its failure may be that of a manual job. */
   readonly wasPlayed?: true;
+  /** How many jobs of such a pipeline have passed. */
+  readonly passedJobs?: number;
   /** When the run was created. */
   readonly createdAt: Timestamp;
   /** What a message calls the run. */
@@ -43,7 +45,10 @@ export interface Notification extends Pick<RunResult, 'name' | 'page'> {
 }
 
 /** The record of a subject that has failed. It is removed once its recovery has been reported. */
-export interface Alert extends Pick<RunResult, 'project' | 'subject' | 'hasFailed' | 'wasPlayed' | 'createdAt'> {
+export interface Alert extends Pick<
+  RunResult,
+  'project' | 'subject' | 'hasFailed' | 'wasPlayed' | 'passedJobs' | 'createdAt'
+> {
   readonly unsent: readonly Notification[];
   readonly changedAt: Timestamp;
 }

@@ -133,10 +133,12 @@ describe.each([false, true])('a branch with the protection %s', (isProtected) =>
 
   it('takes only the pushes for one whose deliveries are lost in a row', async () => {
     const branch = leader({ isProtected });
+    branch.deliver(branch.push());
+    await branch.work();
     const pushes = Array.from({ length: 8 }, () => branch.push());
     branch.deliver(pushes[1]!, pushes[4]!, pushes[5]!);
     await branch.work(UNTIL_COMPARED);
-    const expected = [1, 2, 3, 5, 6, 7, 9];
+    const expected = [1, 2, 3, 4, 6, 7, 8, 10];
     expect(branch.prepared()).toEqual(expected.slice(1).map((after, at) => [expected[at], after]));
   });
 
@@ -267,8 +269,11 @@ it('counts a push from where it has begun, although the force push before it has
 
 it('takes the repeated deliveries of a deletion and a creation for no push that a branch has left behind', async () => {
   const branch = leader({ isProtected: true });
-  const pushes = [branch.moveTo(0), branch.moveTo(1), branch.push()].slice(1);
-  branch.deliver([1, 0], ...pushes, [1, 0]);
+  const pushes = [branch.moveTo(0), branch.moveTo(1)].slice(1);
+  branch.deliver([1, 0], ...pushes);
+  await branch.work();
+  pushes.push(branch.push());
+  branch.deliver(pushes[1]!, [1, 0]);
   await branch.work();
   pushes.push(branch.push());
   branch.deliver(pushes[0]!, pushes[2]!);
@@ -389,12 +394,24 @@ it.each([true, false])('runs no commit that was removed before the protection (k
   expect(branch.events().at(-1)?.stage).toMatchObject({ trust: 'protected' });
 });
 
+it('runs no commit that was reverted before the protection of a branch without a pipeline', async () => {
+  const branch = leader();
+  branch.deliver(branch.push(), branch.push());
+  branch.protect();
+  await branch.work(UNTIL_COMPARED);
+  expect(branch.prepared()).toEqual([[1, 3]]);
+});
+
 it('keeps the delivered pushes that wait for room if a later one is doubted', async () => {
   const branch = leader({ isProtected: true });
-  branch.replica.local(setProject('default', { limits: { queued: 1 } }), submit(1));
-  const pushes = [branch.push(), branch.push()];
+  const pushes = [branch.push()];
   branch.deliver(...pushes);
   await branch.work();
+  branch.replica.local(setProject('default', { limits: { queued: 1 } }));
+  pushes.push(branch.push(), branch.push());
+  branch.deliver(...pushes.slice(1));
+  await branch.work();
+  expect(branch.prepared()).toHaveLength(1);
   branch.push('amend');
   await branch.work(UNTIL_COMPARED);
   branch.replica.local(setProject('default', { limits: { queued: 10 } }));
@@ -497,11 +514,12 @@ it.each(['before', 'after'])('names a pull request only to later pushes, with de
   await branch.work(2);
   branch.deliver(...earlier);
   await branch.work();
+  branch.deliver(branch.push(), branch.moveTo(4));
   branch.deliver(branch.push());
   await branch.work();
   const jobs = branch.events().flatMap(({ job }) => (job ? branch.replica.state.jobs.get(job)! : []));
   const named = jobs.map(({ spec }) => JSON.parse(spec.stdin!).predefined.CI_OPEN_MERGE_REQUESTS);
-  expect(named).toEqual([undefined, undefined, undefined, expect.stringMatching(/!1$/)]);
+  expect(named).toEqual([undefined, undefined, undefined, ...Array(3).fill(expect.stringMatching(/!1$/))]);
 });
 
 it('ends all waiting pushes of a deleted branch', async () => {

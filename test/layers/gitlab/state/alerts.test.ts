@@ -53,3 +53,20 @@ it.each([
   const { alerts } = replica.state.of(GitlabTables);
   expect([...alerts.values()].flatMap(({ unsent }) => unsent.map(({ kind }) => kind))).toEqual(expected);
 });
+
+it.each([
+  [1, ['failed']],
+  [2, ['failed', 'recovered']],
+])('a pipeline whose played job has failed beside one success, and that is manual with %i', (success, expected) => {
+  const replica = TestReplica.founded();
+  replica.system({ kind: 'raiseLevel', level: 6 });
+  const notify = { sealed: 'x', host: 'chat.example', clusterUrl: 'https://ci.example' };
+  replica.local({ kind: 'setPipelineSettings', project: 'default', set: [], remove: [], notify }, createPipeline(1));
+  const resume = { kind: 'resumePipeline', id: pipelineOf(replica, 1).id, ifEnded: 'reopen' } as const;
+  replica.local({ ...resume, decisions: { from: null, to: 'played' } });
+  replica.system(notePipeline(replica, 1, { status: 'failed', counts: { success: 1, failed: 1 } }));
+  replica.local({ ...resume, decisions: { from: 'played', to: 'retried' } });
+  replica.system(notePipeline(replica, 1, { status: 'manual', counts: { success, manual: 1 } }));
+  const { alerts } = replica.state.of(GitlabTables);
+  expect([...alerts.values()].flatMap(({ unsent }) => unsent.map(({ kind }) => kind))).toEqual(expected);
+});

@@ -37,10 +37,9 @@ const FLAG_WITH_VALUE = /^(?:-[xpgIPD]|--(?:tests|exclude-task|project-dir|conso
 const TEST_TASK = /(?:^|:)(?:clean|test|\w+Test)$/;
 const BUILD_TASK = /(?:^|:)(?:check|build)$/;
 const UNDIVIDED_SETTING = /\b(?:useTestNG|maxRetries|ignoreFailures(?= *=? *true))/;
-/** Matches the words with which a build puts actions or other tasks before its tests. */
-const OWN_STEP = /\b(?:doFirst|beforeSuite|isRequiredBy|dependsOn(?![ (]{1,9}(?:tasks\.)?["']?test\b(?!["']?,)))\b/;
-/** Matches those with which it puts them after its tests. The report of JaCoCo stays in the project. */
-const LATER_STEP = /\b(?:doLast|afterSuite|finalizedBy(?![ (]{1,9}(?:tasks\.)?["']?jacocoTestReport\b(?!["']?,)))\b/;
+/** Matches the words with which a build puts actions or other tasks after its tests. JaCoCo's report does no harm. */
+const LATER_STEP =
+  /\b(?:doLast|afterSuite|(?:must|should)RunAfter|finalizedBy(?![ (]{1,9}(?:tasks\.)?["']?jacocoTestReport\b(?!["']?,)))\b/;
 const CRASH = /Gradle Test Executor \d+' finished with non-zero exit value|Test process encountered an unexpected/;
 
 const Event = z.object({
@@ -66,8 +65,9 @@ const GRADLE: JavaTool = {
     const setting = UNDIVIDED_SETTING.exec(scripts)?.[0];
     return setting && `the build uses ${setting}`;
   },
-  findOwnStep: (scripts) => findWord(OWN_STEP, scripts),
-  findLaterStep: (scripts) => findWord(LATER_STEP, scripts),
+  // Any plugin can add tasks, and no text shows what they do.
+  findOwnStep: () => 'tasks that may act outside of the project',
+  findLaterStep,
   step: (command) => ({
     script: `${shellWords(command.filter((word) => word !== '--configuration-cache'))} ${FLAGS}`,
     files: { 'quorate.gradle': INIT_SCRIPT },
@@ -87,12 +87,16 @@ export async function detectGradle(request: FrameworkRequest): Promise<Framework
   const tasks = args.filter((word, at) => !word.startsWith('-') && !FLAG_WITH_VALUE.test(args[at - 1] ?? ''));
   if (tasks.length === 0 || !tasks.every((task) => TEST_TASK.test(task) || (needsList && BUILD_TASK.test(task))))
     throw new NotDivided('only test tasks are divided', observerOf(GRADLE));
-  return { ...javaSuite(GRADLE, request), conclude: checkRequiredTasks };
+  // Only its name suggests that a further task runs tests.
+  const hasSeveral =
+    tasks.filter((task) => !task.endsWith('clean')).length > 1 && tasks.some((task) => task.endsWith('Test'));
+  const tool = hasSeveral ? { ...GRADLE, findLaterStep: () => 'several tasks' } : GRADLE;
+  return { ...javaSuite(tool, request), conclude: checkRequiredTasks };
 }
 
-function findWord(pattern: RegExp, scripts: string): string | undefined {
+function findLaterStep(scripts: string): string | undefined {
   const code = scripts.split('\n').filter((line) => !/^(?:\/\/|\*)/.test(line.trimStart()));
-  const word = pattern.exec(code.join('\n'))?.[0];
+  const word = LATER_STEP.exec(code.join('\n'))?.[0];
   return word && `\`${word}\``;
 }
 

@@ -64,15 +64,16 @@ test.each(['gradle', 'gradle build', 'gradle test publish', 'gradle test --tests
 );
 
 test.each([
-  ['test.doLast { publish() }', true, 1],
-  ['// no doLast', false, 3],
-  ['jacocoTestReport { dependsOn test }', false, 3],
-  ['test.dependsOn "resetDb"', false, 1],
-  ['test.dependsOn "resetDb"', true, 3],
-  ['test { finalizedBy jacocoTestReport, upload }', false, 1],
-  ['tasks.test { finalizedBy(tasks.jacocoTestReport) }', false, 3],
-])('a build with %s and the consent %s has %i units', async (build, hasConsent, units) => {
-  const gradle = (await detectGradle({ ...requestFor('gradle test'), hasConsent }))!;
+  ['test', '', false, 1],
+  ['clean test', '', true, 3],
+  ['test deployToTest', '', true, 1],
+  ['test', 'test.doLast { publish() }', true, 1],
+  ['test', '// no doLast', true, 3],
+  ['test', 'deploy.mustRunAfter test', true, 1],
+  ['test', 'test { finalizedBy jacocoTestReport, upload }', true, 1],
+  ['test', 'tasks.test { finalizedBy(tasks.jacocoTestReport) }', true, 3],
+])('%s with `%s` and the consent %s has %i units', async (tasks, build, hasConsent, units) => {
+  const gradle = (await detectGradle({ ...requestFor(`gradle ${tasks}`), hasConsent }))!;
   const tests = await gradle.readList(await recorded(0, { list, build }));
   expect(new Set(tests.map(({ id, unit = id }) => unit)).size).toBe(units);
 });
