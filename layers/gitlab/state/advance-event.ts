@@ -180,7 +180,9 @@ function acceptEvent(
     const precedesDeletion =
       earlier?.wasDeleted && (isRestarted || (event.pushedFrom !== undefined && !isCreation(event)));
     const doubt = isDoubted && { isDoubted, ...(earlier && { movedFrom: earlier.commit }) };
-    const opened = earlier === undefined ? { at: event.createdAt, commit: event.commit } : earlier.opened;
+    // Only the delivery of its closing names no commit of a pull request, which is then open again.
+    const isReopened = received.cause === 'delivery' && received.commit === null;
+    const opened = earlier === undefined || isReopened ? { at: event.createdAt, commit: event.commit } : earlier.opened;
     changes.put(repositoryHeads, headKey(head), {
       ...head,
       ...doubt,

@@ -6,7 +6,7 @@ import type { ChangeSet, ClusterState } from '../../../src/state/index.ts';
 import { defineLogCommand, DONE } from '../../../src/state/layer.ts';
 import { isOfForge, type RepositoryEvent } from '../rules/forges/repository-event.ts';
 import { alertKey, type RunResult } from '../rules/pipelines/alert.ts';
-import { hasFailedJob, type Pipeline } from '../rules/pipelines/pipeline.ts';
+import { hasFailedJob, isStuck, type Pipeline } from '../rules/pipelines/pipeline.ts';
 import { putNewest } from './put-newest.ts';
 import { eventsOfRef } from './repository-events.ts';
 import { GitlabTables } from './tables.ts';
@@ -19,9 +19,10 @@ export function noteResult(changes: ChangeSet, { name, page, ...result }: RunRes
   const { notifyTargets, alerts } = changes.state.of(GitlabTables);
   if (!notifyTargets.has(result.project)) return;
   const known = alerts.get(alertKey(result));
-  // An earlier run that ends late says nothing about the present.
+  // An earlier run that ends late says nothing about the present, unless a user has just played it, as for a rollback.
   // A known run with a time in the future is the earlier one, because the clock has been set back since.
-  if (known !== undefined && result.createdAt < known.createdAt && known.createdAt <= changes.now.at) return;
+  const isEarlier = known !== undefined && result.createdAt < known.createdAt && known.createdAt <= changes.now.at;
+  if (isEarlier && !(result.hasFailed && result.wasPlayed)) return;
   if (!result.hasFailed && known?.hasFailed !== true) return;
   const { index, at: changedAt } = changes.now;
   const notification = { index, kind: result.hasFailed ? 'failed' : 'recovered', name, page } as const;
@@ -35,11 +36,11 @@ export function subjectOfPipeline(pipeline: Pick<Pipeline, 'repository' | 'ref' 
   return JSON.stringify([pipeline.repository ?? null, pipeline.ref, pipeline.source]);
 }
 
-/** Notes the end of a pipeline, unless it has run a user's unpushed work or the code of a fork. */
+/** Notes that a pipeline has ended or is stuck, unless it has run a user's unpushed work or the code of a fork. */
 export function notePipelineResult(changes: ChangeSet, pipeline: Pipeline): void {
   const { id, project, status, localChanges, createdAt, number, repository, ref, commit, wasPlayed } = pipeline;
   // The status hides a failure before a gate, before a cancellation, and in a child that no trigger job waits for.
-  const hasFailed = status === 'failed' || (status !== 'running' && hasFailedJob(pipeline));
+  const hasFailed = status === 'failed' || (status === 'running' ? isStuck(pipeline) : hasFailedJob(pipeline));
   if ((!hasFailed && !hasPassed(pipeline)) || localChanges) return;
   if (changes.state.groups.get(id)?.trust === 'fork') return;
   const { repositoryEvents, alerts } = changes.state.of(GitlabTables);

@@ -535,6 +535,7 @@ test.each(['--detectOpenHandles', '--runner=./runner.js'])(
 
 test.for([
   ['', 'sys.exit(3)', 'True'],
+  [noteInPython("'loaded'"), 'pass', 'True'],
   ['failed = []', 'failed.append(1)', 'not failed'],
   ['', "os.environ['BROKEN'] = '1'", "'BROKEN' not in os.environ"],
 ] as const)('the sessions of nox share their process: %s %s', needs('nox'), async ([state, check, condition]) => {

@@ -522,6 +522,23 @@ it.each(['before', 'after'])('names a pull request only to later pushes, with de
   expect(named).toEqual([undefined, undefined, undefined, ...Array(3).fill(expect.stringMatching(/!1$/))]);
 });
 
+it('names no pull request to a push while it was closed, although it is open again', async () => {
+  const branch = leader();
+  const deliver = (event: string, commit: string | null) =>
+    branch.replica.system({ ...REPOSITORY_COMMANDS.receiveRepositoryEvent, event, ref: 'refs/pull/1/head', commit });
+  branch.deliver(branch.push());
+  deliver('opened', commitId(2));
+  await branch.work();
+  const push = branch.push();
+  deliver('closed', null);
+  await branch.work();
+  branch.deliver(push);
+  await branch.work();
+  const { spec } = branch.replica.state.jobs.get(branch.events().findLast(({ job }) => job)!.job!)!;
+  expect(JSON.parse(spec.stdin!)).toMatchObject({ commit: commitId(3) });
+  expect(spec.stdin).not.toContain('CI_OPEN_MERGE_REQUESTS');
+});
+
 it('ends all waiting pushes of a deleted branch', async () => {
   const branch = leader();
   branch.deliver(branch.push(), branch.push());

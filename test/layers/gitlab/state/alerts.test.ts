@@ -42,6 +42,7 @@ it.each([
 it.each([
   ['it is cancelled', { status: 'canceled', counts: { failed: 1, canceled: 1 } }, ['failed']],
   ['its trigger job does not wait for it', { status: 'success', counts: { success: 1, failed: 1 } }, ['failed']],
+  ['it is stuck', { status: 'running', counts: { running: 1 }, problem: 'its token is revoked' }, ['failed']],
   ['it may fail', { status: 'success', counts: { failed: 1 }, allowedFailures: 1 }, []],
 ] as const)('decides about a failed job of a pipeline that has not failed because %s', (_, summary, expected) => {
   const replica = TestReplica.founded();
@@ -69,4 +70,18 @@ it.each([
   replica.system(notePipeline(replica, 1, { status: 'manual', counts: { success, manual: 1 } }));
   const { alerts } = replica.state.of(GitlabTables);
   expect([...alerts.values()].flatMap(({ unsent }) => unsent.map(({ kind }) => kind))).toEqual(expected);
+});
+
+it('reports a failed rollback although a newer pipeline has failed', () => {
+  const replica = TestReplica.founded();
+  replica.system({ kind: 'raiseLevel', level: 6 });
+  const notify = { sealed: 'x', host: 'chat.example', clusterUrl: 'https://ci.example' };
+  replica.local({ kind: 'setPipelineSettings', project: 'default', set: [], remove: [], notify }, createPipeline(1));
+  replica.at += 1000;
+  replica.local(createPipeline(2));
+  replica.system(notePipeline(replica, 2, { status: 'failed', counts: { failed: 1 } }));
+  const { id } = pipelineOf(replica, 1);
+  replica.local({ kind: 'resumePipeline', id, ifEnded: 'keep', decisions: { from: null, to: 'played' } });
+  replica.system(notePipeline(replica, 1, { status: 'failed', counts: { failed: 1 } }));
+  expect([...replica.state.of(GitlabTables).alerts.values()]).toMatchObject([{ unsent: [{}, { kind: 'failed' }] }]);
 });

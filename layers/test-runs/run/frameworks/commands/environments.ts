@@ -99,6 +99,11 @@ export function environmentsFramework(request: FrameworkRequest, tool: Environme
   };
 }
 
+/** Returns whether nothing that the user has asked for needs a process for each environment. */
+export function mayRunWhole(request: FrameworkRequest): boolean {
+  return !request.needsList && !request.hasConsent && !isSplitRequested(request);
+}
+
 /** Returns whether these commands use or remove the coverage data that other environments write. */
 export function sharesCoverage(commands: string): boolean {
   const uses = (names: string): boolean => new RegExp(String.raw`\bcoverage\W+(${names})\b`).test(commands);

@@ -2,9 +2,9 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { parseJsonOrNull } from '../../../../../src/base/parse-json.ts';
-import { type Framework, type FrameworkRequest, isSplitRequested } from '../common/framework.ts';
+import type { Framework, FrameworkRequest } from '../common/framework.ts';
 import { findFramework } from '../common/invocation.ts';
-import { environmentsFramework, flagsOf, sharesCoverage, sortArguments } from './environments.ts';
+import { environmentsFramework, flagsOf, mayRunWhole, sharesCoverage, sortArguments } from './environments.ts';
 import { NotDivided } from '../common/not-divided.ts';
 import { textOfFiles } from './whole-command.ts';
 
@@ -19,10 +19,11 @@ const FLAGS = {
   dropped: flagsOf('--(no|force)color'),
 };
 const IMPORT = /(?:^|;)[ \t]*(?:from +([\w.]+) +)?import +(\([^)]*\)|[^\n;#]*)/gm;
-/** Matches the code with which a session can end the process of nox, or leave something in it for later sessions. */
+/** Matches code that acts when the noxfile is loaded, ends the process, or leaves something in it for later sessions. */
 const USES_PROCESS = new RegExp(
   [
     /(?<!session\.)\b_?exit\(|\bSystemExit\b|\bKeyboardInterrupt\b|\batexit\b|\bos\.chdir\(/,
+    /^(?:(?!nox\.|sys\.path\.)[\w.]+\(|(?:with|try)\b)/,
     /^[ \t]+(?:global |os\.environ(?:\[[^\]\n]*\] *=[^=]|\.(?:update|setdefault|pop)\())/,
     /^[ \t]+(?:[A-Z_]\w*)(?:\[[^\]\n]*\]|\.\w+) *[+|]?=[^=]/,
     /^\w+(?::[^=\n]*)? *= *(?:\[\]|\{\}|(?:set|dict|list)\(\)|\{[^\n]*\b(?:False|None)\b)/,
@@ -45,7 +46,7 @@ export function detectNox(request: FrameworkRequest): Framework | null {
   if (/\.notify\(|\brequires\s*=/.test(noxfile)) throw new NotDivided('its sessions start each other');
   if (/\bstop_on_first_error\s*=(?!\s*False\s*(?:#|$))/m.test(noxfile))
     throw new NotDivided('it stops after a failed session');
-  if (!request.needsList && !request.hasConsent && !isSplitRequested(request) && USES_PROCESS.test(noxfile))
+  if (mayRunWhole(request) && USES_PROCESS.test(noxfile))
     throw new NotDivided('its sessions may need one process; --workers N divides them');
   // Each session is a top-level function. If any session shares coverage data, all must run on one worker.
   const isOneUnit = noxfile.split(/^(?=def )/m).some(sharesCoverage);

@@ -1,6 +1,8 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Framework, FrameworkRequest } from '../common/framework.ts';
 import { findFramework } from '../common/invocation.ts';
-import { environmentsFramework, flagsOf, sharesCoverage, sortArguments } from './environments.ts';
+import { environmentsFramework, flagsOf, mayRunWhole, sharesCoverage, sortArguments } from './environments.ts';
 import { NotDivided } from '../common/not-divided.ts';
 
 const FLAGS = {
@@ -43,6 +45,8 @@ export function detectTox(request: FrameworkRequest): Framework | null {
   if (variables.some((pair) => FAILS_FAST.test(pair))) throw new NotDivided(STOPS_EARLY);
   if (variables.some((pair) => RESULT_JSON.test(pair)))
     throw new NotDivided('it writes one report of all environments');
+  if (mayRunWhole(request) && existsSync(join(request.folder, 'toxfile.py')))
+    throw new NotDivided('the hooks of toxfile.py may need one process; --workers N divides it');
   const hasSubcommand = /^(r|run|p|run-parallel)$/.test(found.args[0] ?? '');
   const args = sortArguments(found.args.slice(hasSubcommand ? 1 : 0), FLAGS);
   const tox = (subcommand: string, selecting: readonly string[]): readonly string[] =>
