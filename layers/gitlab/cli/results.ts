@@ -93,7 +93,7 @@ export async function runResult(
 export function listOfPipelines(page: Page<SummaryView>): Result {
   const factsOf = (summary: SummaryView): readonly string[] => [
     summary.commit === null || NO_COMMIT.test(summary.commit) ? '' : summary.commit.slice(0, COMMIT_CHARACTERS),
-    summary.ref ?? '',
+    summary.fromFork ? `${summary.ref} of a fork` : (summary.ref ?? ''),
     summary.problem === null || summary.finishedAt !== null ? summary.status : 'stuck',
     summary.createdAt,
     durationOf(summary),

@@ -41,3 +41,17 @@ test.for([
   expect(new Set(run.report.cases.map(({ test: id }) => id)).size).toBe(4);
   if (code !== 0) expect(run.printed).toContain('no database');
 });
+
+test.for([
+  ['2', 0],
+  ['12', 1],
+] as const)('vitest loses no file if its global setup fails on the workers %s', async ([broken, code]) => {
+  const files = {
+    ...filesOf('*.test.mjs', "test('passes', () => new Promise((resolve) => setTimeout(resolve, 500)));"),
+    'setup.mjs': `export default () => { if ('${broken}'.includes(process.env.QUORATE_TEST_WORKER)) throw new Error('no database'); };`,
+    'vitest.config.mjs': "export default { test: { globals: true, globalSetup: './setup.mjs' } };",
+  };
+  const run = await runScript(files, 'vitest run');
+  expect(run.code, run.printed).toBe(code);
+  if (code !== 0) expect(run.printed).toContain('no database');
+});

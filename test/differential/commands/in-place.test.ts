@@ -546,3 +546,18 @@ def check(session):\n    ${check}
 def release(session):\n    if ${condition}: ${noteInPython("'released'")}`;
   await expectAsAlone({ 'noxfile.py': noxfile }, 'nox');
 });
+
+test('unittest keeps the order of the tests that a command names', needs('python'), async () => {
+  const module = (...names: string[]): string =>
+    `import os, unittest\nclass T(unittest.TestCase):\n${names.map((name) => `    def test_${name}(self): ${noteInPython(name)}`).join('\n')}`;
+  const files = { 'a.py': module('1', '3'), 'b.py': module('2') };
+  await expectAsAlone(files, `${PYTHON} -m unittest a.T.test_1 b.T.test_2 a.T.test_3`);
+});
+
+test('a handler does not take the listing of mocha for tests that have passed', needs('mocha'), async () => {
+  const files = {
+    'setup.js': `process.on('exit', (code) => (process.exitCode ?? code) || ${NOTE});`,
+    'test/a.js': "it('fails', () => { throw new Error(); });",
+  };
+  await expectAsAlone(files, 'mocha --exit -r ./setup.js');
+});

@@ -41,7 +41,7 @@ export interface ShownStatus {
 export interface WantedStatus extends CommitStatus {
   /** Whether the status only replaces an existing one. */
   readonly isOptional?: boolean;
-  /** Whether the job is from an earlier push of this commit or from a branch or request that is gone, and has not run since. */
+  /** Whether the job is from an earlier push of this commit or from a deleted branch, and has not run since. */
   readonly isLeftOver?: boolean;
 }
 
@@ -90,7 +90,7 @@ export function overallStatus(all: readonly EventFacts[], now: Timestamp): Wante
     },
     ...(facts.awaitsPullRequest ? [waitingForPullRequest(facts)] : []),
   ]);
-  // An earlier push of this commit, or a ref that is gone, may have had other jobs, and these may still fail.
+  // An earlier push of this commit, or a deleted branch, may have had other jobs, and these may still fail.
   const isEarlier = (facts: EventFacts): boolean => !latest.includes(facts) && isOfPush(facts.event);
   const earlier = all.filter((facts) => (isEarlier(facts) || hasLeftJobs(facts)) && !isAtRest(facts));
   verdicts.push(...earlier.map((facts) => verdictOf(facts, now)).filter(({ state }) => state === 'pending'));
@@ -219,7 +219,7 @@ function isExcused(facts: EventFacts, all: readonly EventFacts[]): boolean {
   const others = all.filter(
     (other) => other !== facts && other.pipeline !== undefined && (isOfTag(event) || !isOfTag(other.event)),
   );
-  // A failure for a closed pull request or a deleted branch must not block a new one that passes the same jobs.
+  // A failure for a closed pull request or a deleted branch must not block a new one with the same commit.
   if (isRefGone && others.some((other) => other.isCurrent && isOfPush(other.event) === isOfPush(event))) return true;
   // Anyone can open and close a pull request for a commit that has long been tested.
   if (isRefGone && event.stage.kind === 'superseded' && !isOfPush(event) && others.length > 0) return true;
@@ -239,9 +239,9 @@ function hidesUntestedRequest(facts: EventFacts, all: readonly EventFacts[], now
   return all.some((other) => other.isCurrent && !isOfPush(other.event) && isUntested(other));
 }
 
-/** Whether the failed jobs of an event still count although its ref is gone. Those of a tag often only publish. */
+/** Whether the jobs of a deleted branch still count. Those of a tag or request may concern only its name or target. */
 function hasLeftJobs({ event, pipeline, isRefGone }: EventFacts): boolean {
-  return isRefGone && pipeline !== undefined && !isOfTag(event);
+  return isRefGone && pipeline !== undefined && isOfPush(event) && !isOfTag(event);
 }
 
 function isOfTag({ ref }: RepositoryEvent): boolean {

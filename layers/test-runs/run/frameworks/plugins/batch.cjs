@@ -152,7 +152,16 @@ exports.awaitSelection = () => {
  */
 exports.runWhole = (reason) => {
   exports.list([], { undivided: reason });
-  process.exit(0);
+  return exports.endListing();
+};
+
+/**
+ * Exits with 0. The user's handlers see a failure, so that they do not take the listing for tests that have passed.
+ * @type {() => never}
+ */
+exports.endListing = () => {
+  process.on('exit', () => (process.exitCode = 0));
+  process.exit(1);
 };
 
 /**

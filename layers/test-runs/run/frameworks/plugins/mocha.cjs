@@ -58,7 +58,7 @@ function list(runner, { exit, parallel, passOnFailingTestSuite, file = [], repor
   if (runner.suite.bail()) batch.limitFailures(1);
   const files = ids.map((id) => ({ id, suite: id }));
   batch.listFiles(files, serial, { sharesProcess: true });
-  process.exit(0);
+  return batch.endListing();
 }
 
 /** @param {Runner} runner */

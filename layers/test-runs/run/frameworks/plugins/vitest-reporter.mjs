@@ -276,7 +276,10 @@ class Reporter {
     const text = errors.map(textOf).join('\n\n');
     if (errors.length === 0 || this.vitest.config.dangerouslyIgnoreUnhandledErrors) return;
     // After the crash of a worker, its file runs again and gets the blame.
-    batch.emit(errors.every(({ message }) => message?.startsWith('[vitest-pool]')) ? 'problem' : 'error', { text });
+    const hasCrashed = errors.every(({ message }) => message?.startsWith('[vitest-pool]'));
+    // A global setup may fail only on this worker, so its files get their retries.
+    const hasRunNothing = batch.ids.size > 0 && modules.length === 0;
+    batch.emit(hasCrashed || hasRunNothing ? 'problem' : 'error', { text });
   }
 
   /**

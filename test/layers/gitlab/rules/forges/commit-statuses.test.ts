@@ -198,7 +198,7 @@ describe('the status of a commit', () => {
     [BRANCH, 'refs/heads/other', 'lint', 'failure'],
     [BRANCH, 'refs/heads/other', 'test', 'success'],
     ['refs/tags/v1', BRANCH, 'lint', 'success'],
-    [REQUEST, 'refs/pull/2/head', 'lint', 'failure'],
+    [REQUEST, 'refs/pull/2/head', 'lint', 'success'],
     [REQUEST, 'refs/pull/2/head', 'test', 'success'],
   ])('after a failed test of %s, which is gone, and a pipeline of %s with %s is a %s', (ref, other, name, state) => {
     const all = [gone(ran(ref, 'failed')), ran(other, 'success')] as const;

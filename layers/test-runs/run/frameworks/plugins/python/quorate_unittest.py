@@ -15,6 +15,7 @@ from quorate_results import Observer, module_of, name_of, names_of
 from quorate_step import (
     IS_LAST_STEP,
     LEAVES_STOP_TO_FRAMEWORK,
+    RUNS_ALL,
     SPLIT,
     STEP,
     STOPS_BY_RUNNING_WHOLE,
@@ -160,7 +161,9 @@ def run_selected(program: Any) -> None:
     limit_failures(program.failfast)
     selection = select_from(program.test)
     if selection is not None:
-        program.test = Batch(partition(program.test, lambda test: selection.unit_of.get(id_of(test))), selection)
+        # A single part keeps the order of the command.
+        units = dict.fromkeys(selection.unit_of, 0) if RUNS_ALL else selection.unit_of
+        program.test = Batch(partition(program.test, lambda test: units.get(id_of(test))), selection)
         program.failfast = program.failfast and LEAVES_STOP_TO_FRAMEWORK
         # Python 3.12 has an exit code for a run that starts no test, which says nothing about a part of the suite.
         program.exit = False
