@@ -28,7 +28,9 @@ export function noteResult(changes: ChangeSet, { name, page, ...result }: RunRes
   const notification = { index, kind: result.hasFailed ? 'failed' : 'recovered', name, page } as const;
   const unsent = [...(known?.unsent ?? []), notification].slice(-LIMITS.unsentNotifications);
   const limits = { ofProject: LIMITS.alerts, shared: 'allAlerts' } as const;
-  putNewest(changes, alerts, { ...result, unsent, changedAt }, alertKey, limits);
+  // The success of an earlier run must not make up for the later one that has failed too.
+  const latest = isEarlier && known.hasFailed ? known : result;
+  putNewest(changes, alerts, { ...latest, unsent, changedAt }, alertKey, limits);
 }
 
 /** Returns what is equal for the pipelines of one ref and kind of event. */

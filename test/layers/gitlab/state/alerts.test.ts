@@ -72,7 +72,7 @@ it.each([
   expect([...alerts.values()].flatMap(({ unsent }) => unsent.map(({ kind }) => kind))).toEqual(expected);
 });
 
-it('reports a failed rollback although a newer pipeline has failed', () => {
+it('reports a failed rollback although a newer pipeline has failed, and no recovery for it', () => {
   const replica = TestReplica.founded();
   replica.system({ kind: 'raiseLevel', level: 6 });
   const notify = { sealed: 'x', host: 'chat.example', clusterUrl: 'https://ci.example' };
@@ -83,5 +83,7 @@ it('reports a failed rollback although a newer pipeline has failed', () => {
   const { id } = pipelineOf(replica, 1);
   replica.local({ kind: 'resumePipeline', id, ifEnded: 'keep', decisions: { from: null, to: 'played' } });
   replica.system(notePipeline(replica, 1, { status: 'failed', counts: { failed: 1 } }));
+  replica.local({ kind: 'resumePipeline', id, ifEnded: 'reopen', decisions: { from: 'played', to: 'retried' } });
+  replica.system(notePipeline(replica, 1, { status: 'success', counts: { success: 1 } }));
   expect([...replica.state.of(GitlabTables).alerts.values()]).toMatchObject([{ unsent: [{}, { kind: 'failed' }] }]);
 });
