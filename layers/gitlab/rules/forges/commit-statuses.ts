@@ -43,6 +43,7 @@ export interface WantedStatus extends CommitStatus {
   readonly isOptional?: boolean;
   /** Whether the job is from an earlier push of this commit or from a deleted branch, and has not run since. */
   readonly isLeftOver?: boolean;
+  readonly isOfTrigger?: boolean;
 }
 
 /** A job of a pipeline that was submitted. Its id is null if a retry has skipped it since. */
@@ -116,6 +117,7 @@ export function jobStatuses(event: RepositoryEvent, jobs: readonly ReportedJob[]
     ...verdictOfJob(job),
     page: pageOfJob(event, job),
     isOptional: job.id === null || position >= LIMITS.forgeJobStatuses,
+    ...(job.kind === 'trigger' && { isOfTrigger: true }),
   }));
 }
 
@@ -143,7 +145,9 @@ export function joinJobStatuses(
     (hasLeftJobs(facts) || pushed.has(facts.event.ref)) && !deciding.includes(facts);
   const leftOver = of(all.filter(isReplaced)).map((status) => ({ ...status, isLeftOver: true }));
   const worstLast = of(deciding).toSorted((a, b) => STATES.indexOf(b.state) - STATES.indexOf(a.state));
-  return [...byContext([...of(all), ...leftOver, ...worstLast]).values()];
+  // The child of another trigger job with the same name may have had other jobs.
+  const failedChildren = leftOver.filter(({ isOfTrigger, state }) => isOfTrigger && state === 'failure');
+  return [...byContext([...of(all), ...leftOver, ...worstLast, ...failedChildren]).values()];
 }
 
 /** Returns the last status with each context. */

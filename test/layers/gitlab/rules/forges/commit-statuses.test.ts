@@ -211,6 +211,17 @@ describe('the status of a commit', () => {
     expect(missingStatuses(wanted, [], ['state'])[0]).toMatchObject({ context: 'quorate', state });
   });
 
+  it('stays a failure after that of a child on a deleted branch, although the same trigger job has passed', () => {
+    const all = [gone(ran(BRANCH, 'failed')), ran('refs/heads/other', 'success')] as const;
+    const job = { id: 'j', kind: 'trigger', name: 'child', allowFailure: false } as const;
+    const statuses = new Map([
+      [all[0], jobStatuses(all[0].event, [{ ...job, status: 'failed' }])],
+      [all[1], jobStatuses(all[1].event, [{ ...job, status: 'success' }])],
+    ]);
+    const wanted = [overallStatus(all, LATER)!, ...joinJobStatuses(all, statuses)];
+    expect(missingStatuses(wanted, [], ['state'])[0]).toMatchObject({ context: 'quorate', state: 'failure' });
+  });
+
   it('stays a failure while the forge shows a failed job that no known pipeline has', () => {
     const facts = ran(BRANCH, 'success');
     const stateWith = (name: string) => {
