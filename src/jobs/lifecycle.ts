@@ -4,6 +4,7 @@ import type { Incarnation, JobId, NodeId } from '../base/ids.ts';
 import { LIMITS } from '../base/limits.ts';
 import { type Refusal, refuse } from '../base/refusal.ts';
 import type { Timestamp, Moment } from '../base/time.ts';
+import { deploymentOf } from './debug-copy.ts';
 import {
   type AttemptEnd,
   type PreemptionClaim,
@@ -392,7 +393,12 @@ function settle(
   }
 }
 
-function requeue(job: Job, waitMs: number, now: Moment): Job {
+/** The pause in which the pipeline of a connected repository can cancel a deployment that a newer one has passed. */
+const DEPLOYMENT_PAUSE_MS = 10_000;
+
+function requeue(job: Job, leastMs: number, now: Moment): Job {
+  const mayBePassed = job.trust !== undefined && deploymentOf(job.spec) !== undefined && !job.keepsResourceGroup;
+  const waitMs = Math.max(leastMs, mayBePassed ? DEPLOYMENT_PAUSE_MS : 0);
   if (waitMs === 0) return { ...baseOf(job, now), state: 'queued', queuedAt: now.at };
   return { ...baseOf(job, now), state: 'waiting', until: now.at + waitMs, why: 'backoff' };
 }

@@ -36,8 +36,6 @@ const DEFAULT_TIMEOUT_MS = 60 * 60 * 1000;
 /** The exit codes of a process that SIGHUP, SIGINT, SIGKILL or SIGTERM has ended. */
 const KILLED = [129, 130, 137, 143];
 
-/** The pause in which `deployment-order.ts` can cancel the retry of a deployment that a newer one has passed. */
-const DEPLOYMENT_BACKOFF = '10s';
 const NO_LFS = 'files of Git LFS are not fetched; if the job needs only their pointers, set GIT_LFS_SKIP_SMUDGE to 1';
 const NO_REMOTE_SUBMODULES = 'GIT_SUBMODULE_UPDATE_FLAGS has --remote, but only the recorded commits are fetched';
 const NOT_REUSED =
@@ -134,8 +132,6 @@ export function scriptSpec(start: PipelineJobStart<ScriptJob>, placement: Submis
   if (run.event !== undefined && settings.submodules?.updateFlags.includes('--remote'))
     throw new Rejection('invalidRequest', NO_REMOTE_SUBMODULES);
   const common = commonFields(start);
-  const labels = { ...inheritedLabels(start), ...common.labels };
-  const isOrdered = run.event !== undefined && ENVIRONMENT_LABELS.name in labels;
   return {
     ...common,
     ...waitingFields(start, startForArtifacts(start, declared)),
@@ -146,7 +142,8 @@ export function scriptSpec(start: PipelineJobStart<ScriptJob>, placement: Submis
     commandLine: true,
     ...(access === 'project' && { access }),
     labels: {
-      ...labels,
+      ...inheritedLabels(start),
+      ...common.labels,
       ...(hasProtectedRef(start) && { [PROTECTED_LABEL]: 'true' }),
       ...(declared !== null && refLabelOf(variables)),
       ...(hasOwnMemory && { [DECLARED_SIZE_LABEL]: 'true' }),
@@ -160,11 +157,7 @@ export function scriptSpec(start: PipelineJobStart<ScriptJob>, placement: Submis
     },
     ...(declared !== null && !isPlainProcess && { reuse: declared.reuse }),
     ...(levelHas(level, 'spec.outputsRetention') && outputsRetentionOf(job)),
-    retry: retryOf(
-      job,
-      settings.scriptTimeoutMs === null ? [] : [SCRIPT_TIMED_OUT],
-      isOrdered ? DEPLOYMENT_BACKOFF : '0s',
-    ),
+    retry: retryOf(job, settings.scriptTimeoutMs === null ? [] : [SCRIPT_TIMED_OUT]),
   };
 }
 
@@ -440,9 +433,8 @@ function cacheName(key: string, isProtected: boolean, { predefined }: GivenVaria
  * Translates `retry` for script failures and timeouts. GitLab's other reasons are faults of the system, after which the
  * cluster runs a job again, unless that has `retry: never`.
  * @param timeoutCodes the exit codes that mean a timeout
- * @param initial the pause before the first retry
  */
-function retryOf({ retry }: ScriptJob, timeoutCodes: readonly number[], initial: string): JobSpec['retry'] {
+function retryOf({ retry }: ScriptJob, timeoutCodes: readonly number[]): JobSpec['retry'] {
   const { max, when, exitCodes, isNever } = retry;
   if (isNever) return 'never';
   const has = (reason: string): boolean => when.includes('always') || when.includes(reason);
@@ -452,5 +444,5 @@ function retryOf({ retry }: ScriptJob, timeoutCodes: readonly number[], initial:
     ...(has('job_execution_timeout') ? (['timedOut'] as const) : []),
   ];
   if (max === 0 || on.length === 0) return undefined;
-  return { max, on, ...(!has('script_failure') && { exitCodes: codes }), backoff: { initial } };
+  return { max, on, ...(!has('script_failure') && { exitCodes: codes }), backoff: { initial: '0s' } };
 }
