@@ -11,6 +11,7 @@ import {
   parseRef,
   refOfPullRequest,
   type RefPosition,
+  type RepositoryHead,
   type Repository,
 } from '../rules/forges/repository.ts';
 import { isOfForge } from '../rules/forges/repository-event.ts';
@@ -22,7 +23,7 @@ import type { ForgeContext } from './forge-context.ts';
 import { positionOfPullRequest } from './look-at-ref.ts';
 import { OutsideFailure } from './outside-requests.ts';
 
-export type Refs = ReadonlyMap<string, RefPosition>;
+export type Refs = ReadonlyMap<string, RefPosition & Pick<RepositoryHead, 'isProtected'>>;
 
 export const BRANCHES_AND_TAGS = ['refs/heads/', 'refs/tags/'];
 

@@ -21,7 +21,7 @@ import {
 } from '../rules/forges/repository.ts';
 import { allowsHost, hostNotAllowed } from '../rules/pipelines/pipeline-settings.ts';
 import { GitlabTables } from '../state/tables.ts';
-import { BRANCHES_AND_TAGS, recordRefs, withoutGreenRequests, withPullRequests } from './compare-refs.ts';
+import { BRANCHES_AND_TAGS, recordRefs, type Refs, withoutGreenRequests, withPullRequests } from './compare-refs.ts';
 import { describeFailure } from './forge-access.ts';
 import { ForgeClient, type RepositoryFacts } from './forge-client.ts';
 import type { ForgeContext } from './forge-context.ts';
@@ -107,7 +107,10 @@ async function connect(
   );
   // Every push after the answer must count as new, even if its delivery is lost. If there are too many refs to record,
   // the leader's first comparison reports that.
-  if (refs !== null) await problemOf(() => recordRefs(context, id, refs));
+  if (refs !== null) {
+    const recorded = isDefaultBranchProtected ? withProtection(refs, `refs/heads/${defaultBranch}`) : refs;
+    await problemOf(() => recordRefs(context, id, recorded));
+  }
 
   const webhookUrl = clusterUrl + webhookPath(id);
   const problem = await problemOf(async () => {
@@ -116,6 +119,11 @@ async function connect(
   });
   const webhook = { url: webhookUrl, ...(problem !== null && { problem, secret: webhookSecret }) };
   return { repository, webhook, defaultBranch, isDefaultBranchProtected };
+}
+
+function withProtection(refs: Refs, ref: string): Refs {
+  const position = refs.get(ref);
+  return position === undefined ? refs : new Map([...refs, [ref, { ...position, isProtected: true }]]);
 }
 
 /**

@@ -70,9 +70,7 @@ export function asOfRun(
  * has seen its present commit, but perhaps not one that it has reverted or lost.
  */
 export function mayPrecedeProtection(state: ClusterState, event: EventWithRef): boolean {
-  const { repositoryHeads, repositoryEvents } = state.of(GitlabTables);
-  const head = repositoryHeads.get(headKey(event));
-  return head?.isDoubted === true || repositoryEvents.get(head?.event ?? '')?.acceptedAs !== 'protected';
+  return state.of(GitlabTables).repositoryHeads.get(headKey(event))?.isProtected !== true;
 }
 
 /** Returns whether a restarted push is no longer the last one, and can get its pipeline before those of the later ones. */

@@ -186,6 +186,7 @@ function acceptEvent(
     changes.put(repositoryHeads, headKey(head), {
       ...head,
       ...doubt,
+      ...(step.kind === 'prepare' && step.trust === 'protected' && { isProtected: true }),
       ...(precedesDeletion && { wasDeleted: true }),
       ...(position.branches && opened && { opened }),
     });

@@ -272,7 +272,10 @@ export const noteRepositoryRefs = defineLogCommand({
   kind: 'noteRepositoryRefs',
   fields: {
     id: isKeyPart,
-    heads: listOf(LIMITS.listMax, shape({ ref: matching(FULL_REF), ...POSITION_FIELDS })),
+    heads: listOf(
+      LIMITS.listMax,
+      shape({ ref: matching(FULL_REF), ...POSITION_FIELDS, isProtected: optional(oneOf(true)) }),
+    ),
     /** What becomes of a ref that already has a head. */
     known: oneOf('keep', 'replace'),
     /** Whether all refs of the repository are recorded after this command. */

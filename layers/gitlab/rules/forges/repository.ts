@@ -77,6 +77,8 @@ export interface RepositoryHead extends RefPosition {
   readonly ref: string;
   /** The event that has moved the ref here, or null if there was none or it has been removed. */
   readonly event: string | null;
+  /** Set if the ref is known to have been protected at this commit, so that later pushes were made under its rules. */
+  readonly isProtected?: true;
   /** Set while a protected ref waits for approval because nobody is known to have pushed this commit to it. */
   readonly isDoubted?: true;
   /** Where a doubted ref was before, unless it has appeared. */

@@ -21,7 +21,10 @@ function leader({ ref = 'refs/heads/main', isProtected = false } = {}) {
   const replica = TestReplica.founded();
   replica.system({ kind: 'raiseLevel', level: 6 });
   replica.local(connectRepository('app'));
-  replica.system({ ...REPOSITORY_COMMANDS.noteRepositoryRefs, heads: [{ ref, commit: commitId(1) }] });
+  replica.system({
+    ...REPOSITORY_COMMANDS.noteRepositoryRefs,
+    heads: [{ ref, commit: commitId(1), ...(isProtected && { isProtected }) }],
+  });
   const parents = new Map<number, number>([[1, 0]]);
   const contains = (commit: number, earlier: number): boolean =>
     commit === earlier || (commit !== 0 && contains(parents.get(commit)!, earlier));
@@ -133,12 +136,10 @@ describe.each([false, true])('a branch with the protection %s', (isProtected) =>
 
   it('takes only the pushes for one whose deliveries are lost in a row', async () => {
     const branch = leader({ isProtected });
-    branch.deliver(branch.push());
-    await branch.work();
     const pushes = Array.from({ length: 8 }, () => branch.push());
     branch.deliver(pushes[1]!, pushes[4]!, pushes[5]!);
     await branch.work(UNTIL_COMPARED);
-    const expected = [1, 2, 3, 4, 6, 7, 8, 10];
+    const expected = [1, 2, 3, 5, 6, 7, 9];
     expect(branch.prepared()).toEqual(expected.slice(1).map((after, at) => [expected[at], after]));
   });
 
