@@ -106,6 +106,10 @@ describe(
       const repo = await connectNew(cluster(), gitea, 'promoted', { check: { script: 'grep pass result' }, lint });
       await repo.quorate(['repo', 'disconnect', repo.name, '--force', '--json']);
       const commit = repo.push('develop', { result: 'fail' });
+      // Gitea handles a push later, and would deliver it to the webhook of the new connection.
+      await waitUntil('the handling of the push', async () =>
+        JSON.stringify(await gitea.ask(`GET /repos/${repo.name}/activities/feeds`)).match(commit),
+      );
       await gitea.ask(`POST /repos/${repo.name}/branch_protections`, { rule_name: 'develop' });
       const { id } = JSON.parse((await repo.connect(await gitea.createToken('promoter'))).stdout).repository;
       await waitUntil('the pull request', () =>
