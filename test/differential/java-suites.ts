@@ -96,6 +96,44 @@ export const MAVEN_EXECUTIONS = {
   env,
 };
 
+const TWO_FAILURES = classOf(
+  'p',
+  'ATest',
+  '@Test void known() { throw new Error(); } @Test void other() { throw new Error(); }',
+);
+
+/** Builds whose tests fail, and whose second part writes the file `later`. */
+export const TWO_PARTS = {
+  maven: {
+    files: {
+      'pom.xml': POM.replace(
+        '<properties>',
+        '<packaging>pom</packaging><modules><module>b</module><module>c</module></modules><properties>',
+      ),
+      ...Object.fromEntries(
+        ['b', 'c'].map((name) => [
+          `${name}/pom.xml`,
+          `<project><modelVersion>4.0.0</modelVersion><artifactId>${name}</artifactId>
+            <parent><groupId>g</groupId><artifactId>a</artifactId><version>1</version></parent></project>`,
+        ]),
+      ),
+      'b/src/test/java/p/ATest.java': Object.values(TWO_FAILURES).join(),
+      'c/src/test/java/p/LaterTest.java': `package p; class LaterTest { @org.junit.jupiter.api.Test void later() throws Exception {
+        new java.io.File(System.getenv("SHARED"), "later").createNewFile(); } }`,
+    },
+    command: [...MAVEN, 'test'],
+    env,
+  },
+  gradle: {
+    files: {
+      'build.gradle': `${BUILD_GRADLE}\ntest.doLast { new File(System.getenv('SHARED'), 'later').createNewFile() }`,
+      ...TWO_FAILURES,
+    },
+    command: ['gradle', '--no-daemon', 'test'],
+    env,
+  },
+};
+
 export const GRADLE_SUITE: PlantedSuite = {
   files: { 'build.gradle': BUILD_GRADLE, ...CLASSES },
   command: ['gradle', '--no-daemon', 'test'],

@@ -82,7 +82,7 @@ describeParsers([
   {
     name: 'TAP',
     samples: ['TAP version 13\n1..2\nok 1 - a # SKIP b\nnot ok 2 - c\n  ---\n  d: e\n  ...\n'],
-    parse: inFiles('report.tap', ({ file }) => readTap(file)),
+    parse: inFiles('report.tap', ({ file }) => readTap(linesIn(file))),
   },
   {
     name: 'LCOV',
@@ -210,7 +210,7 @@ describeParsers([
   {
     name: 'quarantine files',
     samples: ['# a\np#TestA/b/c # flaky\na.py::test_*[1]\n'],
-    parse: inFiles('quarantine', async ({ file }) => (await readQuarantine(file))(TEST, CASE)),
+    parse: inFiles('quarantine', async ({ file }) => (await readQuarantine(file)).isQuarantined(TEST, CASE)),
   },
   {
     name: 'Marathonfiles',

@@ -78,7 +78,7 @@ export async function openTestRun(dependencies: TestRunDependencies, given: Test
   const location = await locateProject(folder, dependencies.env, given);
   const settings = withProgramFolders(given, location);
   const { command, env } = location;
-  const quarantine = quarantineFile === undefined ? {} : { isQuarantined: await readQuarantine(quarantineFile) };
+  const { entries = [], ...quarantine } = quarantineFile === undefined ? {} : await readQuarantine(quarantineFile);
   const request = {
     command,
     folder,
@@ -87,6 +87,7 @@ export async function openTestRun(dependencies: TestRunDependencies, given: Test
     split,
     splitsOnlyToFilter: given.splitsOnlyToFilter === true,
     patterns: settings.patterns,
+    quarantined: entries,
     needsList: needsList(settings),
     hasConsent: hasConsent(settings.workers) && settings.workers.count !== 1,
     hasPools: (settings.poolBy ?? []).length > 0,

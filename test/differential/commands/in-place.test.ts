@@ -2,9 +2,11 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { readTextOrEmpty } from '../../../node/platform/fs/files.ts';
 import { startHere } from '../../support/command-line/command-here.ts';
 import { needs } from '../../support/needs/needs.ts';
 import { PYTHON } from '../../support/needs/tools-folder.ts';
+import { waitUntil } from '../../support/wait-until.ts';
 import { projectFolder } from '../../support/workloads/project-folder.ts';
 import { IMPORT } from '../playwright/playwright-suites.ts';
 import { nodeTests } from './printed-cases.ts';
@@ -188,6 +190,15 @@ test.each([
   'if [ -z "${NODE_OPTIONS}" ]; then export NODE_OPTIONS=--throw-deprecation; fi',
 ])('a default applies: %s', async (line) => {
   await expectAsAlone({ 'a.test.js': `process.emitWarning('old', 'DeprecationWarning');` }, `${line}\nnode --test`);
+});
+
+test('a default applies in a script that another one calls', async () => {
+  const files = {
+    'a.test.js': `process.emitWarning('old', 'DeprecationWarning');`,
+    'inner.sh': 'true && . ./settings\nnode --test',
+    settings: 'export NODE_OPTIONS=${NODE_OPTIONS:---throw-deprecation}',
+  };
+  await expectAsAlone(files, 'sh inner.sh');
 });
 
 test.for([
@@ -477,15 +488,25 @@ DATABASES = {'default': {'ENGINE': 'django.db.backends.sqlite3', 'TEST': {'NAME'
   await expectAsAlone(files, `: >"$SHARED/db"; ${tests}; ls "$SHARED" >>${LOG}`);
 });
 
-test('a script that only starts pytest is retried away from a broken first worker', needs('pytest'), async () => {
-  const files = {
-    'conftest.py': "import os\nassert os.environ['QUORATE_TEST_WORKER'] != '1'",
-    'test_a.py': 'def test_a(): pass',
-    run: PYTEST,
-  };
-  const run = await runScript(files, 'sh run');
-  expect(run.cases, run.printed).toEqual(['sh run#sh run flaky', 'test_a#test_a passed']);
-});
+test.for([PYTEST, `true && ${PYTEST}`])(
+  '`%s` is retried away from a broken first worker',
+  needs('pytest'),
+  async (script) => {
+    const files = {
+      'conftest.py': "import os\nassert os.environ['QUORATE_TEST_WORKER'] != '1'",
+      'test_a.py': 'def test_a(): pass\ndef test_known(): assert 0\ndef test_excluded(): assert 0',
+      run: script,
+    };
+    const known = join((await projectFolder({ known: '*known' })).path, 'known');
+    const run = await runScript(files, 'sh run', ['--quarantine', known, '--exclude', 'excluded']);
+    expect(run.cases, run.printed).toEqual([
+      'sh run#sh run flaky',
+      'test_a#test_a passed',
+      'test_a#test_known quarantined',
+    ]);
+    expect(run.code).toBe(0);
+  },
+);
 
 test('a start of pytest that only prints adds no case under xdist', needs('pytest'), async () => {
   const files = { 'test_a.py': 'def test_a(): pass', run: `${PYTEST} -n 2 --markers; ${PYTEST}` };
@@ -537,6 +558,8 @@ test.for([
   ['', 'sys.exit(3)', 'True'],
   [noteInPython("'loaded'"), 'pass', 'True'],
   ['failed = []', 'failed.append(1)', 'not failed'],
+  ['class State: ok = True', 'setattr(State, "ok", False)', 'State.ok'],
+  ['', 'os._exit(0)', 'True'],
   ['', "os.environ['BROKEN'] = '1'", "'BROKEN' not in os.environ"],
 ] as const)('the sessions of nox share their process: %s %s', needs('nox'), async ([state, check, condition]) => {
   const noxfile = `import nox, os, sys\n${state}
@@ -545,6 +568,79 @@ def check(session):\n    ${check}
 @nox.session(python=False)
 def release(session):\n    if ${condition}: ${noteInPython("'released'")}`;
   await expectAsAlone({ 'noxfile.py': noxfile }, 'nox');
+});
+
+test('tox builds its package once', needs('tox'), async () => {
+  const files = {
+    'tox.ini':
+      '[tox]\nenv_list = a, b\n[testenv]\npackage = external\n[testenv:.pkg_external]\npassenv = SHARED\nallowlist_externals = sh\npackage_glob = none\ncommands = sh build.sh',
+    'build.sh': `echo built >>${LOG}; exit 1`,
+  };
+  await expectAsAlone(files, 'VIRTUALENV_NO_SEED=1 tox');
+});
+
+describe('what tests inherit from their script', () => {
+  const printing = (command: string): Files => ({
+    'test/a.js': `it('a', () => { require('node:child_process').execSync('${command} >>${LOG}', { shell: 'bash' }); });`,
+  });
+
+  test.for([
+    ['an exported function', 'greet', `bash -c 'greet() { echo hello; }; export -f greet; mocha'`],
+    ['an unusual variable', 'printenv DRY-RUN', 'env DRY-RUN=yes mocha'],
+    ['the priority', 'nice', 'nice -n 3 mocha'],
+  ] as const)('%s', needs('mocha'), async ([, command, script]) => {
+    expect((await expectAsAlone(printing(command), script)).cases).toEqual(['test/a.js#a passed']);
+  });
+
+  test.for(['mocha', PYTEST])('a file descriptor: %s', needs('mocha', 'pytest'), async (command) => {
+    const files = {
+      'test/a.js': `it('a', () => { require('node:fs').writeSync(4, 'found\\n'); });`,
+      'test_a.py': `import os\ndef test_a(): os.write(4, b'found\\n')`,
+    };
+    expect((await expectAsAlone(files, `${command} 4>>${LOG}`)).log).toContain('found');
+  });
+});
+
+describe('a process that tests leave', () => {
+  const leaving = `const fs = require('node:fs'), pids = process.env.SHARED + '/pids';
+const child = require('node:child_process').spawn('sleep', ['600'], { stdio: 'ignore' });
+child.unref();
+fs.appendFileSync(pids, child.pid + '\\n');`;
+  const noteRunning = `for pid in $(cat "$SHARED/pids"); do grep -qs '^State:.[RS]' /proc/$pid/status && echo $pid >>${LOG}; done; true`;
+
+  test.runIf(process.platform === 'linux')('lives until its tests run again, or the script ends', async () => {
+    const flaky = nodeTests({ a: `fs.readFileSync(pids, 'utf8').split('\\n').length > 2` });
+    const run = await runUnasked({ 'a.test.js': `${leaving}\n${flaky}`, run: `node --test; ${noteRunning}` }, 'sh run');
+    expect(run.cases, run.printed).toEqual(['a.test.js#a flaky']);
+    expect(run.log).toHaveLength(1);
+    const status = `/proc/${run.log[0]}/status`;
+    await waitUntil('it has ended', () => !/^State:.[RS]/m.test(readTextOrEmpty(status)) || null);
+  });
+});
+
+test('RSpec keeps its order across files', needs('rspec'), async () => {
+  const group = (name: string): string => `RSpec.describe('${name}') { it { system('echo ${name} >>${LOG}') } }`;
+  const files = {
+    'spec/a_spec.rb': ['a', 'b', 'c'].map(group).join('\n'),
+    'spec/b_spec.rb': ['d', 'e', 'f'].map(group).join('\n'),
+  };
+  const run = await expectAsAlone(files, 'rspec --order rand:3');
+  expect(run.log.join('')).not.toMatch(/[abc]{3}[def]{3}|[def]{3}[abc]{3}/);
+});
+
+test('Cargo stops after a failure', needs('cargo'), async () => {
+  const files = {
+    'Cargo.toml': '[package]\nname = "x"\nversion = "0.1.0"\nedition = "2021"',
+    'src/lib.rs': '#[test] fn a() { panic!() }',
+    'tests/b.rs': `#[test] fn b() { std::process::Command::new("sh").args(["-c", r#"echo ran >>${LOG}"#]).status().unwrap(); }`,
+  };
+  await expectAsAlone(files, 'cargo test');
+  await expectAsAlone(files, 'cargo test --no-fail-fast');
+});
+
+test.for(['', '| cat'])('a framework in a pipe is counted after `node --test %s`', needs('mocha'), async (pipe) => {
+  const files = { 'unit.js': nodeTests({ a: 'true' }), 'test/b.js': `it('b', () => {});` };
+  expect((await expectAsAlone(files, `node --test unit.js ${pipe} && mocha | cat`)).cases).toHaveLength(2);
 });
 
 test('unittest keeps the order of the tests that a command names', needs('python'), async () => {

@@ -3,7 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { startHere } from '../../support/command-line/command-here.ts';
 import { needs } from '../../support/needs/needs.ts';
 import { projectFolder } from '../../support/workloads/project-folder.ts';
-import { MAVEN_EXECUTIONS } from '../java-suites.ts';
+import { continuesOnlyWhenExcused } from '../continues-only-when-excused.ts';
+import { MAVEN_EXECUTIONS, TWO_PARTS } from '../java-suites.ts';
 
 describe('with Maven', needs('maven'), () => {
   async function runExecutions(names: (folder: string) => readonly string[]) {
@@ -20,6 +21,8 @@ describe('with Maven', needs('maven'), () => {
     const quarantine = (folder: string) => ['--quarantine', join(folder, 'quarantine'), ...withoutCrash];
     expect(await runExecutions(quarantine)).toMatch(/^1 .*failed: 0 passed, 1 failed, 1 quarantined\n/s);
   });
+
+  continuesOnlyWhenExcused(TWO_PARTS.maven);
 
   it('counts only the execution that a filter selects', { timeout: 300_000 }, async () => {
     const filter = () => ['--filter', '@again', ...withoutCrash];

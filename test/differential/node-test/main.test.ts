@@ -1,3 +1,4 @@
+import { linesIn } from '../../../layers/test-runs/run/frameworks/common/step-files.ts';
 import { readTap } from '../../../layers/test-runs/run/frameworks/generic/read-tap.ts';
 import { compareWithFramework } from '../compare-with-framework.ts';
 import { IMPORT } from './import-line.ts';
@@ -27,7 +28,8 @@ compareWithFramework('node --test', {
   reference: {
     args: ['--test-reporter=tap', '--test-reporter-destination=own.tap'],
     read: async (folder) =>
-      (await readTap(`${folder}/own.tap`))?.cases.map((one) => `${one.name.replace(`${folder}/`, '')} ${one.status}`) ??
-      [],
+      (await readTap(linesIn(`${folder}/own.tap`)))?.cases.map(
+        (one) => `${one.name.replace(`${folder}/`, '')} ${one.status}`,
+      ) ?? [],
   },
 });

@@ -4,7 +4,14 @@ import { resolve } from 'node:path';
 import { readTextOrEmpty } from '../../../../node/platform/fs/files.ts';
 import type { BatchResults, Test, TestResult } from '../../../../src/testing/test.ts';
 import { skipIfFailed } from './common/ignored-failures.ts';
-import type { Configured, FinalPart, Framework, FrameworkRequest, TestStep } from './common/framework.ts';
+import {
+  type Configured,
+  type FinalPart,
+  type Framework,
+  type FrameworkRequest,
+  isSplitRequested,
+  type TestStep,
+} from './common/framework.ts';
 import { findFramework, findProgram, type ProgramInvocation, shellWords } from './common/invocation.ts';
 import { NotDivided, type Observer } from './common/not-divided.ts';
 import { readList, readResults } from './common/plugin-events.ts';
@@ -48,11 +55,12 @@ const READS_CACHE = / --(lf|last-failed|ff|failed-first|nf|new-first|sw|stepwise
 /**
  * Returns the first lines and the files of a step that runs any command whole. The runs of pytest, unittest and Django
  * in the command behave as usual, and append their cases to `events.jsonl` as `end` events of this test.
+ * @param variable a variable that names another test in the processes in which it is set
  */
-export function observePython(test: string): Required<Pick<TestStep, 'script' | 'files'>> {
+export function observePython(test: string, variable = ''): Required<Pick<TestStep, 'script' | 'files'>> {
   return {
     script: `${FIND_MODULES} QUORATE_TEST_PYTHON=pytest,unittest,tox\n${TOX_METADATA}`,
-    files: { ...MODULES, 'request.json': JSON.stringify({ step: 'observe', observed: test }) },
+    files: { ...MODULES, 'request.json': JSON.stringify({ step: 'observe', observed: test, variable }) },
   };
 }
 
@@ -103,13 +111,20 @@ function mayLackDjango({ program }: ProgramInvocation, { folder }: FrameworkRequ
 function pythonFramework(
   name: string,
   found: ProgramInvocation | null,
-  { command, split, env, needsList, isFollowed, runsAll }: FrameworkRequest,
+  request: FrameworkRequest,
 ): Omit<Framework, 'startupMs'> {
+  const { command, split, env, needsList, isFollowed, runsAll } = request;
   const { program = [], args = [] } = found ?? {};
   if (program.some((word) => /^-[bBdOPqsuv]*[IES]/.test(word)))
     throw new NotDivided('Python loads no plugin with -I, -E or -S');
   const flags = ` ${args.join(' ')} ${env?.['PYTEST_ADDOPTS'] ?? ''} `;
-  const common = { split, updates: UPDATES.test(flags), seed: randomInt(SEEDS), run: randomUUID().replaceAll('-', '') };
+  const common = {
+    split,
+    hasConsent: request.hasConsent === true || isSplitRequested(request),
+    updates: UPDATES.test(flags),
+    seed: randomInt(SEEDS),
+    run: randomUUID().replaceAll('-', ''),
+  };
   const isMeasured = findProgram(program, /^(-m|python3-)?coverage[-\d.]*$/) !== null;
   const withUsersDataFile = [
     // All batches share one hash seed, so that parameters that come from a set have the same order in each of them.
@@ -201,5 +216,7 @@ function familyOf({ id, unit = id }: Test): string {
  */
 function withOwnPath(command: readonly string[]): string {
   const extended = (word: string): string => `PYTHONPATH="$QUORATE_TEST_IN":${shellWords([word.replace(/^\w+=/, '')])}`;
-  return command.map((word) => (/^PYTHONPATH=\S+$/.test(word) ? extended(word) : shellWords([word]))).join(' ');
+  const withModules = (word: string): string =>
+    word === 'PYTHONPATH=' ? 'PYTHONPATH="$QUORATE_TEST_IN"' : extended(word);
+  return command.map((word) => (/^PYTHONPATH=\S*$/.test(word) ? withModules(word) : shellWords([word]))).join(' ');
 }

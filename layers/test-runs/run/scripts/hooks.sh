@@ -1,11 +1,11 @@
 # The functions of hooks.ts. STARTS is the folder of the requests, relative to the work folder.
 # shellcheck disable=SC2154 # Every step has `_work`.
 
-# `quorate_create_starts STARTS` creates the folder and its FIFO. Both the step and its watcher call it, because either
-# may come first.
+# `quorate_create_starts STARTS` creates the folder and its FIFOs. Both the step and its watcher call it, because
+# either may come first.
 quorate_create_starts() {
   mkdir -p "$1" || exit
-  mkfifo "$1/requests" 2>/dev/null || [ -p "$1/requests" ] || exit
+  for _fifo in "$1/requests" "$1/running"; do mkfifo "$_fifo" 2>/dev/null || [ -p "$_fifo" ] || exit; done
 }
 
 # `quorate_add_shims STARTS PROGRAM...` puts a shim on PATH for each of the programs that exists. The shims are hard
@@ -20,6 +20,7 @@ quorate_add_shims() {
     cp "$QUORATE_TEST_IN/shim.sh" . || exit
     chmod +x shim.sh || exit
     /bin/sh "$QUORATE_TEST_IN/context.sh" >context
+    /bin/sh "$QUORATE_TEST_IN/inherited.sh" self >inherited
     shift
     for _name; do
       if command -v "$_name" >"programs/$_name"; then ln shim.sh "bin/$_name" || exit; fi
@@ -28,10 +29,10 @@ quorate_add_shims() {
   PATH=$QUORATE_TEST_STARTS/bin:$PATH
 }
 
-# `quorate_print_requests STARTS` prints each request, and never ends.
+# `quorate_print_requests STARTS` prints each request, and never ends. It keeps the FIFO `running` open.
 quorate_print_requests() {
   quorate_create_starts "$1"
-  exec 5<>"$1/requests"
+  exec 5<>"$1/requests" 6<>"$1/running"
   while read -r _id <&5; do cat "$1/$_id/request"; done
 }
 
@@ -42,6 +43,29 @@ quorate_print_activity() {
     grep '^write_bytes' "/proc/$_process/io"
     cat "/proc/$_process"/task/*/children
   done <"$1/$2/callers" 2>/dev/null
+}
+
+# `quorate_stop_left_processes STARTS ID` kills the processes that the last `quorate_run_in_place` of a start has left.
+quorate_stop_left_processes() {
+  { read -r _group <"$_work/$1/$2/group" && rm "$_work/$1/$2/group" && kill -KILL "-$_group"; } 2>/dev/null
+}
+
+# `quorate_run_in_place STARTS ID FILE` runs a file of the step in a process group of its own, so that the processes
+# that it leaves live as long as the script. A guard in that group kills it at once if the step is stopped. Without
+# `setsid`, these processes end with the step.
+# shellcheck disable=SC2016 # The inner shell expands the variables.
+quorate_run_in_place() {
+  _run='_work=$1 && . "$QUORATE_TEST_IN/$2"'
+  command -v setsid >/dev/null || exec /bin/sh -c "$_run" sh "$_work" "$3"
+  mkfifo "$QUORATE_TEST_IN/ended" || exit
+  # A FIFO that is open for writing can be opened for reading without a wait.
+  exec 5<>"$QUORATE_TEST_IN/ended" 6<"$QUORATE_TEST_IN/ended" 7<>"$_work/$1/running" 8<"$_work/$1/running" 7>&-
+  _guard='cd / && trap "" TERM && read -r _ <&6 && read -r _ <&8; rm -f "$3"; kill -KILL 0'
+  setsid /bin/sh -c "echo \$\$ >\"\$3\"; ( ($_guard) >/dev/null 2>&1 & ); exec 6<&- 8<&-; $_run" \
+    sh "$_work" "$3" "$_work/$1/$2/group" 5>&-
+  _code=$?
+  echo >&5
+  exit $_code
 }
 
 # `quorate_clear_variables` unsets the environment, except for PATH and the variables of the step.

@@ -16,6 +16,7 @@ const FUNCTIONS = shellCode(readFileSync(new URL('./hooks.sh', import.meta.url),
 const FILES = {
   'ask.sh': readFileSync(new URL('../frameworks/plugins/ask.sh', import.meta.url), 'utf8'),
   'context.sh': readFileSync(new URL('../frameworks/plugins/context.sh', import.meta.url), 'utf8'),
+  'inherited.sh': readFileSync(new URL('../frameworks/plugins/inherited.sh', import.meta.url), 'utf8'),
   'shim.sh': readFileSync(new URL('../frameworks/plugins/shim.sh', import.meta.url), 'utf8'),
   'script-start.cjs': readFileSync(new URL('../frameworks/plugins/script-start.cjs', import.meta.url), 'utf8'),
   'quorate_start.py': readFileSync(new URL('../frameworks/plugins/python/quorate_start.py', import.meta.url), 'utf8'),
@@ -30,6 +31,8 @@ const SHIMS = [
 
 /** The exit code of ask.sh if the framework should run its tests itself. */
 const RUN = 200;
+
+const IN_PLACE_FILE = 'in-place.sh';
 
 /** What an intercepted process does: it runs its tests itself, or ends with this exit code. */
 export type StartAnswer = 'run' | number;
@@ -62,6 +65,15 @@ export function printingActivity(starts: string, id: string): string {
 export function answering(starts: string, id: string, answer: StartAnswer): string {
   const code = answer === RUN ? 1 : answer;
   return `echo ${code === 'run' ? RUN : code} 1<>${starts}/${quote(id)}/answer`;
+}
+
+/** Returns a step that runs another in the place of a start, so that later steps find the processes that it leaves. */
+export function inPlaceOf(step: TestStep, starts: string, id: string): TestStep {
+  const start = `${starts} ${quote(id)}`;
+  // Tests that run again must not find the servers of their earlier run.
+  const stop = step.writesReports ? '' : `quorate_stop_left_processes ${start}`;
+  const files = { ...step.files, [IN_PLACE_FILE]: step.script };
+  return { ...step, script: `${stop}\nquorate_run_in_place ${start} ${IN_PLACE_FILE}`, files };
 }
 
 /**

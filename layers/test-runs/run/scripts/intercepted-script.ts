@@ -8,7 +8,15 @@ import { PROJECT } from '../project/project-files.ts';
 import type { CopyWorkspace } from '../workers/copy-workspace.ts';
 import { commandsForPaths, isInScope } from '../workers/listing.ts';
 import { type FinishedStep, type StepControl, withMethods, WorkerLost, type Workspace } from '../workers/workspace.ts';
-import { type StartAnswer, answering, enteringStart, printingActivity, printingRequests, withHooks } from './hooks.ts';
+import {
+  type StartAnswer,
+  answering,
+  enteringStart,
+  inPlaceOf,
+  printingActivity,
+  printingRequests,
+  withHooks,
+} from './hooks.ts';
 import { readStarts, type FrameworkStart } from './start.ts';
 
 /** Matches the usual names of files that a test writes if they are missing, and compares with afterwards. */
@@ -20,6 +28,8 @@ export const LAST_FAILED = /\.pytest_cache\/v\/cache\/(?:lastfailed|stepwise)$/;
 export interface Entering {
   /** The folder in which the workspace follows and restores files. */
   readonly scope: string;
+  /** Whether all tests run here, so that the script must find what they leave. */
+  readonly isInPlace: boolean;
   /** Called with the changed uploads, new snapshots and records of failures that a reset leaves as they are. */
   readonly onUnrestored: (paths: readonly string[]) => void;
 }
@@ -127,7 +137,11 @@ export class InterceptedScript {
    * Returns a workspace whose steps run as the intercepted process would: in its folder, with its variables and its
    * interpreter. If that workspace is lost, the files of the script are in an unknown state, so the script fails too.
    */
-  async enter(start: FrameworkStart, { scope, onUnrestored }: Entering, signal: AbortSignal): Promise<Workspace> {
+  async enter(
+    start: FrameworkStart,
+    { scope, isInPlace, onUnrestored }: Entering,
+    signal: AbortSignal,
+  ): Promise<Workspace> {
     const failScriptIfLost = (error: unknown): never => {
       if (error instanceof WorkerLost) this.fail(error);
       throw error;
@@ -137,6 +151,7 @@ export class InterceptedScript {
     const activity = await readActivity();
     const location = { folder: start.folder ?? '.', scope };
     const branch = await this.#copy.branch(location, signal).catch(failScriptIfLost);
+    const placed = (step: TestStep): TestStep => (isInPlace ? inPlaceOf(step, this.#starts, start.id) : step);
     const translate = ({ script, files = {}, ...step }: TestStep): TestStep => ({
       ...step,
       script: `${enteringStart(this.#starts, start.id, location.folder)}\n${start.onWorker(script)}`,
@@ -149,7 +164,9 @@ export class InterceptedScript {
       async run(step, folder, control) {
         failed.throwIfAborted();
         const stop = AbortSignal.any([control.signal, failed]);
-        const ran = await branch.run(translate(step), folder, { ...control, signal: stop }).catch(failScriptIfLost);
+        const ran = await branch
+          .run(translate(placed(step)), folder, { ...control, signal: stop })
+          .catch(failScriptIfLost);
         failed.throwIfAborted();
         return ran;
       },

@@ -101,9 +101,9 @@ export async function runScript(
     pools: site.pools,
     slots: pools.flatMap(({ slots, run }) => slots.slice(0, 1).map((slot) => run.leading(slot))),
     laterSlots: pools.map(async ({ slots, run }) => {
-      await run.isWhole;
+      await run.isUndivided;
       if (mayUseOthers) return slots.slice(1);
-      return run.mayHaveBrokenWorker && strategies.retries !== 0 ? slots.slice(1, 2) : [];
+      return run.mayHaveBrokenWorker ? slots.slice(1, 2).map((slot) => run.leading(slot)) : [];
     }),
   };
   const onScheduled = (scheduler: Scheduler): void => onResults(new ScriptResults(scheduler, runs));

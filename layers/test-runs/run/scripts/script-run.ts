@@ -64,8 +64,8 @@ const FAILED_LAST_RUN =
  * has other steps, its tests run in their place on the first worker, unless the user has asked for workers or services.
  */
 export class ScriptRun implements AsyncDisposable {
-  /** Resolves when the script has turned out to run whole. */
-  readonly isWhole: Promise<void>;
+  /** Resolves when the script has turned out to need no assistants. */
+  readonly isUndivided: Promise<void>;
   readonly #options: ScriptRunOptions;
   readonly #workers: ScriptWorkers;
   readonly #labels = new Labels();
@@ -74,7 +74,7 @@ export class ScriptRun implements AsyncDisposable {
   readonly #divided = new Map<string, DividedStart>();
   /** The keys of the starts that the script has ended before their verdict. */
   readonly #terminated = new Set<string>();
-  readonly #becomesWhole = Promise.withResolvers<void>();
+  readonly #becomesUndivided = Promise.withResolvers<void>();
   /**
    * Stops the tests of open starts. These tests outlive the loss of the first worker, but not the end of its script.
    */
@@ -97,7 +97,7 @@ export class ScriptRun implements AsyncDisposable {
   constructor(options: ScriptRunOptions) {
     const { context, framework, script, slots } = options;
     this.#options = options;
-    this.isWhole = this.#becomesWhole.promise;
+    this.isUndivided = this.#becomesUndivided.promise;
     this.#workers = new ScriptWorkers(slots, {
       steps: createSteps(context, framework),
       step: () => framework.run([testOfCommand(script.id)]),
@@ -126,7 +126,7 @@ export class ScriptRun implements AsyncDisposable {
     return this.#hasNoTests;
   }
 
-  /** Whether the script only starts a framework, which has failed to list its tests and then by itself. */
+  /** Whether a framework has failed to list its tests and then by itself, which may be the fault of the worker. */
   get mayHaveBrokenWorker(): boolean {
     return this.#mayHaveBrokenWorker;
   }
@@ -184,7 +184,7 @@ export class ScriptRun implements AsyncDisposable {
     if (ran.exitCode === 0) for (const key of this.#divided.keys()) if (!reached.has(key)) this.#divided.delete(key);
     if (this.divided.length === 0) {
       if (ran.exitCode !== null) await this.#noteWhole(ran.exitCode);
-      return await this.#asWhole(ran);
+      return this.#state === 'dividing' ? ran : await this.#asWhole(ran);
     }
     const ending = await this.#endingOf(ran);
     this.#hasPassed = ending === 'passed';
@@ -258,12 +258,25 @@ export class ScriptRun implements AsyncDisposable {
     if (refusals.length === 0) this.#notify(notDividedNotice(this.#options.script.id, reason));
     this.#hasRefusals = refusals.length > 0;
     this.#hasNoTests = refusals.length > 0 && refusals.every((notDivided) => notDivided instanceof NoTests);
-    this.#mayHaveBrokenWorker =
-      exitCode !== 0 && !this.#options.script.hasOtherSteps && refusals.some((one) => one instanceof ListingFailed);
-    warnOfUnsplitCommand(this.#options.context, 'it');
-    this.#state = 'whole';
+    const failedListing = refusals.some((one) => one instanceof ListingFailed);
+    if (exitCode !== 0 && failedListing && this.#mayUseOtherWorker()) {
+      // The next attempt lists the tests again, so that filters and the quarantine apply if it gets a healthy worker.
+      this.#mayHaveBrokenWorker = true;
+      this.#decisions.clear();
+    } else {
+      warnOfUnsplitCommand(this.#options.context, 'it');
+      this.#state = 'whole';
+    }
     await this.#workers[Symbol.asyncDispose]();
-    this.#becomesWhole.resolve();
+    this.#becomesUndivided.resolve();
+  }
+
+  /** Returns whether the script may be retried on a further worker, which runs all of its steps. */
+  #mayUseOtherWorker(): boolean {
+    const { context, script, slots } = this.#options;
+    const { strategies, workers } = context.settings;
+    const isAllowed = !script.hasOtherSteps || hasConsent(workers);
+    return isAllowed && slots.length > 1 && strategies.retries !== 0 && strategies.repetition === undefined;
   }
 
   async #answer(script: InterceptedScript, start: FrameworkStart, terminated: AbortSignal): Promise<void> {
@@ -299,12 +312,16 @@ export class ScriptRun implements AsyncDisposable {
       const framework = await script.detect({ command: start.command, folder, env: start.env, runsAll });
       if (framework === null) return { answer: 'run' };
       this.#expectInterceptable(start);
+      if (runsAll && start.hasExtras)
+        throw new NotDivided('the script gives it file descriptors, functions or unusual variables');
       const isLast = this.#nameOf(start) === `\`${script.lastStart}\``;
       const { kind: placement, reason } = this.#placementOf(start, isLast ? undefined : framework.ownBuildFolder);
       if (reason !== null) this.#notify(`${this.#nameOf(start)} is not divided, because ${reason}`);
       const label = this.#divided.get(start.key)?.label ?? this.#labels.next(folder, text);
       const { context } = this.#options;
       const divided = new DividedStart({ start, framework, placement, runsAll, isLast, label, folder });
+      // The assistants have given up their slots.
+      divided.needsFirstWorker ||= this.#mayHaveBrokenWorker;
       return await this.#divide(divided, context, signal);
     });
   }

@@ -13,14 +13,23 @@ const PYTEST_PARAMETERS = /(::\w+)\[.*\]$/s;
  */
 const GO_SUBTEST = /^([^#]{0,1024}#)((?:Test|Fuzz)[\p{L}\d_]{0,1024}\/\S{0,2048})$/u;
 
+/** The pattern that node-test-reporter.cjs gives a test that has failed only because its subtests have. */
+const ONLY_SUBTESTS_FAILED = '^(?!)$';
+
+export interface Quarantine extends Pick<VerdictRules, 'isQuarantined'> {
+  /** The lines of the file, without comments. */
+  readonly entries: readonly string[];
+}
+
 /** Reads a file with the id of a test, or the name of a case, a suite or a file in each line. `*` matches any text. */
-export async function readQuarantine(file: string): Promise<VerdictRules['isQuarantined']> {
+export async function readQuarantine(file: string): Promise<Quarantine> {
   const entries = await readNames(file, COMMENT);
   const isListed = matcherOf(entries);
-  // In Go, a failed subtest fails its parents too, so the parents of a listed subtest are also quarantined. Their other
+  // In Go and Node, a failed subtest fails its parents too, so the parents of a listed subtest are also quarantined. Their other
   // subtests are cases of their own, and still count.
   const isParentOfListed = matcherOf(entries.flatMap(parentsOf));
-  return (test, one) => {
+  const isParentInNode = matcherOf(entries.flatMap(parentsInNode));
+  const isQuarantined: Quarantine['isQuarantined'] = (test, one) => {
     const name = qualifiedName(one);
     const names = [
       test.id,
@@ -35,8 +44,13 @@ export async function readQuarantine(file: string): Promise<VerdictRules['isQuar
     ];
     // A parent with a failure of its own, although no subtest has failed, has a `pattern` that selects it. It is not
     // quarantined as a parent.
-    return names.some(isListed) || (isParentOfListed(name) && (one.pattern ?? '^$') === '^$');
+    const isParent =
+      one.pattern === ONLY_SUBTESTS_FAILED
+        ? isParentInNode(name)
+        : isParentOfListed(name) && (one.pattern ?? '^$') === '^$';
+    return names.some(isListed) || isParent;
   };
+  return { entries: entries.map(canonical), isQuarantined };
 }
 
 /**
@@ -47,6 +61,11 @@ function parentsOf(name: string): readonly string[] {
   const [, suite = '', path = ''] = GO_SUBTEST.exec(name) ?? [];
   const parents = Array.from(path.matchAll(/\//g), ({ index }) => path.slice(0, index));
   return parents.filter((parent) => !parent.includes('*')).map((parent) => suite + parent);
+}
+
+/** Returns the parents of a subtest in Node: `a.js#p > b > c` has `a.js#p` and `a.js#p > b`. */
+function parentsInNode(entry: string): readonly string[] {
+  return Array.from(entry.matchAll(/ > /g), ({ index }) => entry.slice(0, index));
 }
 
 function matcherOf(entries: readonly string[]): (name: string) => boolean {

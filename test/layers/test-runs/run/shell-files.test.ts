@@ -97,8 +97,8 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
           (quorate_enter_part $code; : >"$QUORATE_TEST_OUT/final"; exit $code)
           quorate_end_part $code $?
         done
-        echo $quorate_first out/final*; cat out/part-4.exit`,
-      prints: ['3 out/final-0-final out/final-3-final out/final-4-final', '4'],
+        echo $quorate_first out/final*`,
+      prints: ['3 out/final-0-final out/final-3-final out/final-4-final'],
     },
   ],
   'frameworks/commands/whole-command.sh': [
@@ -324,7 +324,7 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
   'scripts/hooks.sh': [
     {
       name: 'adds shims for the programs that exist',
-      files: { 'in/shim.sh': '', 'in/context.sh': '' },
+      files: { 'in/shim.sh': '', 'in/context.sh': '', 'in/inherited.sh': '' },
       script: 'quorate_create_starts s; quorate_add_shims s env no-such-program; ls s/bin; echo "${PATH%%:*}"',
       prints: ['env', 'WORK/s/bin'],
     },

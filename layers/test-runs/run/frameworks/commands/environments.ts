@@ -1,71 +1,43 @@
-import type { BatchResults, CaseResult, Test } from '../../../../../src/testing/test.ts';
-import { isSplitRequested, type Framework, type FrameworkRequest, type TestStepResult } from '../common/framework.ts';
+import type { BatchResults } from '../../../../../src/testing/test.ts';
+import { isSplitRequested, type Framework, type FrameworkRequest } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
 import { NotDivided } from '../common/not-divided.ts';
 import { isFailed } from '../common/plugin-events.ts';
-import { listedLines, readStepLines } from '../common/step-files.ts';
-import { joinResults } from '../common/transcript.ts';
-import { joinSteps, resultOfSubStep, type SubStep } from './sub-steps.ts';
-import { ASKS_FOR_UPDATE, readWhole, runWhole, testOfCommand } from './whole-command.ts';
+import { listedLines } from '../common/step-files.ts';
+import { observePython } from '../python.ts';
+import { type EnvironmentLog, readEnvironments } from './environment-results.ts';
+import { ASKS_FOR_UPDATE, runWhole, testOfCommand, withoutSummary } from './whole-command.ts';
 
 /** A tool that runs commands in several Python environments: tox or nox. */
-export interface EnvironmentTool {
+export interface EnvironmentTool extends EnvironmentLog {
   readonly name: string;
   /** The tool's word for an environment. */
   readonly term: string;
+  /** The variable that names the environment in its commands. */
+  readonly variable: string;
   /** Whether the command asks the tool to run the environments in parallel. */
   readonly isParallel?: boolean;
   /** The command that prints the environments. */
   readonly list: readonly string[];
   /** Returns the environments in the order in which they run. The environments of one unit need each other's files. */
   readList(lines: readonly string[]): readonly { readonly name: string; readonly unit?: string }[];
-  /** Returns the command that runs the environments that these flags select. */
-  run(...selecting: string[]): readonly string[];
-  /** A script that follows each environment and decides the exit code of its step. */
+  /** Returns the command that runs these environments, or the user's selection if there are no names. */
+  run(names?: readonly string[]): readonly string[];
+  /** A script that follows the command and decides the exit code of its step. */
   readonly after?: string;
-  /** Returns why the tool has skipped the environment, if this line of its output says so. */
-  skipReason(line: string, name: string, exitCode: number | null): string | undefined;
   readonly conclude?: NonNullable<Framework['conclude']>;
 }
 
 /**
- * Returns a framework in which each environment is one test. An environment is thus created only once, and all its
- * commands run as the tool runs them. An environment is a step that may read what earlier ones have written, so all run
- * in their order on one worker, unless the user has asked otherwise.
+ * Returns a framework in which each environment is one test, and each batch is one process of the tool. An environment
+ * is a step that may read what earlier ones have left in files or in that process. So all are one batch, in which the
+ * tool decides their order, unless the user has asked otherwise.
  */
 export function environmentsFramework(request: FrameworkRequest, tool: EnvironmentTool): Framework {
   const { name, term, list, after = '', conclude } = tool;
   const isSerial = tool.isParallel !== true && request.hasConsent !== true && !isSplitRequested(request);
   const serialNotice = `the ${term}s of ${name} run in their order on one worker; --workers N divides them`;
-  // The output is shown only for a single environment, because that of several would be interleaved.
-  let isSingle = false;
-  const runOne = ({ id }: Test, key: number): SubStep => {
-    const step = runWhole({ id, script: shellWords(tool.run('-e', id)) }, 'python');
-    return { key, step: { ...step, script: `(${step.script})\n${after}` } };
-  };
-  const readOne = async (test: Test, key: number, batch: TestStepResult): Promise<BatchResults> => {
-    const result = await resultOfSubStep(batch, key);
-    if (result === null) return { results: new Map() };
-    const read = await readWhole(test, result);
-    const { ms = 0, cases = [] } = read.results.get(test.id) ?? {};
-    if (cases.length === 0) return read;
-    let message: string | undefined;
-    for await (const line of readStepLines(result, 'command.log'))
-      message ??= tool.skipReason(line, test.id, result.exitCode);
-    const own = cases.map((one) =>
-      one.suite === test.suite ? { ...one, selector: ['-e', test.id] } : { ...one, suite: `[${test.id}] ${one.suite}` },
-    );
-    const resultsOf = (given: readonly CaseResult[]): BatchResults => ({
-      results: new Map([[test.id, { ms, cases: given }]]),
-    });
-    if (message !== undefined && cases.length === 1)
-      return resultsOf([{ suite: test.suite, name: test.id, status: 'skipped', ms, message }]);
-    // Among the steps of a script, an environment that fails without a failed test may publish, so it is not retried.
-    const tests = own.filter(({ isSummary }) => !isSummary);
-    if (request.runsAll && batch.exitCode && tests.length < own.length && !tests.some(isFailed))
-      return { ...resultsOf(tests), error: `${term} ${test.id} failed\n${result.output}` };
-    return resultsOf(own);
-  };
+  let count = 0;
   return {
     name,
     startupMs: 20,
@@ -77,29 +49,49 @@ export function environmentsFramework(request: FrameworkRequest, tool: Environme
       // wrong, which the command then reports itself.
       const listed = result.exitCode === 0 ? tool.readList(await listedLines(result)) : [];
       if (listed.length === 0) throw new NotDivided(`${name} did not list its ${term}s`);
-      isSingle = listed.length === 1;
+      count = listed.length;
       return listed.map(({ name: id, unit: own }) => {
-        const unit = isSerial && !isSingle ? `all ${term}s` : own;
+        const unit = isSerial && count > 1 ? `all ${term}s` : own;
         return { ...testOfCommand(id), ...(unit !== undefined && { unit, group: unit, isStep: true }) };
       });
     },
-    configured: () => (isSerial && !isSingle ? { notices: [serialNotice] } : {}),
+    configured: () => (isSerial && count > 1 ? { notices: [serialNotice] } : {}),
     notices: [
       `each ${term} of ${name} runs whole on one worker; to divide its tests, pass the command that it runs`,
       ...(request.needsList ? [`filters and the quarantine apply to whole ${term}s, not to the tests in them`] : []),
     ],
     run(tests) {
-      const step = joinSteps(tests.map(runOne));
-      // The tools pass on the exit code of a failure only if they have a single environment.
-      return isSingle ? { ...step, showsOutput: true } : { ...step, script: `(${step.script}\n) || exit 1` };
+      const names = tests.map(({ id }) => id);
+      const command = shellWords(names.length === count ? tool.run() : tool.run(names));
+      const { script, files = {} } = runWhole(command, observePython(names[0] ?? '', tool.variable));
+      // The output of several batches would be interleaved.
+      return { script: `(${script})\n${after}`, files, ...((isSerial || count === 1) && { showsOutput: true }) };
     },
-    readResults: async (tests, result) =>
-      joinResults(await Promise.all(tests.map((test, key) => readOne(test, key, result)))),
+    async readResults(tests, result) {
+      const read = await readEnvironments(tool, tests, result);
+      return request.runsAll && result.exitCode !== null ? withoutRetriesOfSteps(read, term) : read;
+    },
     ...(conclude && { conclude }),
   };
 }
 
-/** Returns whether nothing that the user has asked for needs a process for each environment. */
+/**
+ * Turns the failure of an environment in which no test has failed into an error, which is not retried. Among the steps
+ * of a script, such an environment may publish.
+ */
+function withoutRetriesOfSteps(read: BatchResults, term: string): BatchResults {
+  const results = new Map(read.results);
+  let { error } = read;
+  for (const [id, result] of read.results) {
+    const [failure] = result.cases.filter(isFailed);
+    if (!failure?.isSummary) continue;
+    results.set(id, withoutSummary(result));
+    error ??= `${term} ${id} failed\n${failure.output}`;
+  }
+  return { ...read, results, ...(error !== undefined && { error }) };
+}
+
+/** Returns whether nothing that the user has asked for needs the list of environments. */
 export function mayRunWhole(request: FrameworkRequest): boolean {
   return !request.needsList && !request.hasConsent && !isSplitRequested(request);
 }

@@ -29,6 +29,8 @@ export function recipeOf(args: readonly string[], folder: string, variables: rea
   const outsideRecipes = text.replace(RULE, (rule) => rule.replace(/^\t.*/gm, '')).replace(/^\s*#.*/gm, '');
   if (target === undefined || others.length > 0 || ACTS_WHEN_READ.test(outsideRecipes.replace(QUESTION, '')))
     return null;
+  const shells = [outsideRecipes, ...args].join('\n').matchAll(/\bSHELL *[:?]*=(.*)/g);
+  if (shells.some(([, shell = '']) => !isUsualShell(shell))) return null;
   const replaced = Array.from(text.matchAll(/(\w+) *\?=/g), ([, name = '']) => name).filter((name) =>
     variables.includes(name),
   );
@@ -44,6 +46,17 @@ export function recipeOf(args: readonly string[], folder: string, variables: rea
   // The environment can override a variable too, so using one counts as exporting it.
   const exports = EXPORTS.test(text) || recipe.includes('$') ? `export VARIABLES=${UNKNOWN}\n` : '';
   return exports + expand(recipe.replace(/^\t\s*@*/gm, ''), definitions, 0);
+}
+
+/** Returns whether a setting names a shell of the system, and not a wrapper that may do anything. */
+export function isUsualShell(setting: string): boolean {
+  const program = setting
+    .replace(/#.*|["']/g, '')
+    .trim()
+    .replace(/^\$\(shell (?:which|command -v) (\w+)\)/, '$1');
+  return /^(?:(?:\/usr)?(?:\/local)?\/bin\/)?(?:env )?(?:ba|da|z)?sh(?: -\w+| pipefail| errexit| nounset)*$/.test(
+    program,
+  );
 }
 
 function expand(code: string, definitions: string, depth: number): string {

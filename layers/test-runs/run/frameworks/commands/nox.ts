@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { parseJsonOrNull } from '../../../../../src/base/parse-json.ts';
 import type { Framework, FrameworkRequest } from '../common/framework.ts';
 import { findFramework } from '../common/invocation.ts';
+import { type EnvironmentEnd, textAfter } from './environment-results.ts';
 import { environmentsFramework, flagsOf, mayRunWhole, sharesCoverage, sortArguments } from './environments.ts';
 import { NotDivided } from '../common/not-divided.ts';
 import { textOfFiles } from './whole-command.ts';
@@ -19,19 +20,8 @@ const FLAGS = {
   dropped: flagsOf('--(no|force)color'),
 };
 const IMPORT = /(?:^|;)[ \t]*(?:from +([\w.]+) +)?import +(\([^)]*\)|[^\n;#]*)/gm;
-/** Matches code that acts when the noxfile is loaded, ends the process, or leaves something in it for later sessions. */
-const USES_PROCESS = new RegExp(
-  [
-    /(?<!session\.)\b_?exit\(|\bSystemExit\b|\bKeyboardInterrupt\b|\batexit\b|\bos\.chdir\(/,
-    /^(?:(?!nox\.|sys\.path\.)[\w.]+\(|(?:with|try)\b)/,
-    /^[ \t]+(?:global |os\.environ(?:\[[^\]\n]*\] *=[^=]|\.(?:update|setdefault|pop)\())/,
-    /^[ \t]+(?:[A-Z_]\w*)(?:\[[^\]\n]*\]|\.\w+) *[+|]?=[^=]/,
-    /^\w+(?::[^=\n]*)? *= *(?:\[\]|\{\}|(?:set|dict|list)\(\)|\{[^\n]*\b(?:False|None)\b)/,
-  ]
-    .map(({ source }) => source)
-    .join('|'),
-  'm',
-);
+/** Matches code that acts when the noxfile is loaded, which listing its sessions does once more. */
+const ACTS_WHEN_LOADED = /^(?:(?!nox\.|sys\.path\.)[\w.]+\(|(?:with|try)\b)/m;
 const Sessions = z.array(z.object({ session: z.string() }));
 
 /**
@@ -46,14 +36,15 @@ export function detectNox(request: FrameworkRequest): Framework | null {
   if (/\.notify\(|\brequires\s*=/.test(noxfile)) throw new NotDivided('its sessions start each other');
   if (/\bstop_on_first_error\s*=(?!\s*False\s*(?:#|$))/m.test(noxfile))
     throw new NotDivided('it stops after a failed session');
-  if (mayRunWhole(request) && USES_PROCESS.test(noxfile))
-    throw new NotDivided('its sessions may need one process; --workers N divides them');
+  if (mayRunWhole(request) && ACTS_WHEN_LOADED.test(noxfile))
+    throw new NotDivided('its noxfile acts when it is loaded; --workers N divides it');
   // Each session is a top-level function. If any session shares coverage data, all must run on one worker.
   const isOneUnit = noxfile.split(/^(?=def )/m).some(sharesCoverage);
   const nox = (...own: string[]): string[] => [...found.program, '--nocolor', ...args.kept, ...own, ...args.positional];
   return environmentsFramework(request, {
     name: 'nox',
     term: 'session',
+    variable: 'NOX_CURRENT_SESSION',
     list: nox(...args.selecting, '--list', '--json'),
     readList(lines) {
       const json = lines.findLast((line) => line.startsWith('[')) ?? '';
@@ -64,10 +55,19 @@ export function detectNox(request: FrameworkRequest): Framework | null {
       );
       return names.map((name) => ({ name, ...(isOneUnit && { unit: 'noxfile.py' }) }));
     },
-    run: nox,
-    skipReason: (line, name, exitCode) =>
-      exitCode === 0 && line.startsWith(`nox > Session ${name} skipped`) ? line.replace('nox > ', '') : undefined,
+    run: (names) => nox(...(names ? ['-s', ...names] : args.selecting)),
+    isStart: (line, name) => line.endsWith(`nox > Running session ${name}`),
+    readEnd,
   });
+}
+
+function readEnd(line: string, name: string): EnvironmentEnd | undefined {
+  // The line may continue one that the last command has left open.
+  const rest = textAfter(line, `nox > Session ${name} `) ?? '';
+  const message = `Session ${name} ${rest}`;
+  if (rest.startsWith('was successful')) return { status: 'passed', message };
+  if (rest.startsWith('skipped')) return { status: 'skipped', message };
+  return /^(?:failed|aborted)/.test(rest) ? { status: 'failed', message } : undefined;
 }
 
 /** Returns the text of the noxfile, and of the modules that it imports directly or indirectly and that use nox. */

@@ -7,13 +7,16 @@ import { parseJsonOrNull } from '../../../../../src/base/parse-json.ts';
 import { readTextOrEmpty } from '../../../../../node/platform/fs/files.ts';
 import type { FrameworkRequest } from '../common/framework.ts';
 import { commandText, mayBeValue } from '../common/invocation.ts';
-import { recipeOf } from './makefile.ts';
+import { isUsualShell, recipeOf } from './makefile.ts';
 import { startsOwnProgram } from './own-program.ts';
+import { textOfFiles } from './whole-command.ts';
 
 const Manifest = z.object({ scripts: z.record(z.string(), z.unknown()) });
 
 /** How many scripts may start each other, which also ends a cycle. */
 const DEPTH_MAX = 5;
+/** How many scripts `reachableCode` reads. */
+const SCRIPTS_MAX = 100;
 /** A larger file is a program, which is not read. */
 const SCRIPT_BYTES_MAX = 1024 * 1024;
 /** A command without operators, redirections or substitutions of commands. */
@@ -29,7 +32,7 @@ const FRAMEWORKS = [
   /^(?:node|tsx) (?:(?:-r|--require|--import|--loader) [^-\s]\S* |-\S+ )*(?:--test|\S*node_modules\/\S*(?:jest|vitest|mocha)\S*) /,
 ];
 /** The commands that change nothing outside of their shell. */
-const NO_STEP = /^(?:echo\b|set [-+]|(?:export )?\w+=\S*$|(?:\.|source) \S+\/bin\/activate$)/;
+const NO_STEP = /^(?:echo(?: |$)|set [-+]|(?:export )?\w+=\S*$|(?:\.|source) \S+\/bin\/activate$)/;
 /** The commands after which the text no longer says what runs, or where. */
 const CHANGES_FLOW = /^(?:trap|cd|pushd|eval|source|\.|if|for|while|until|case) /;
 /** Matches what sets variables, expands words or may replace the exit code, as a final `echo` does. */
@@ -66,6 +69,21 @@ export function shapeOf(command: readonly string[], place: Place): ScriptShape {
     lastStart,
     equivalent: steps.length === 1 && last?.usesShell === false ? last.words : null,
   };
+}
+
+/** Returns the shell code of a command, and of the scripts that it calls or reads, as far as they are known. */
+export function reachableCode(command: readonly string[], place: Place): string {
+  const texts = new Set([codeOf(command, place) ?? '']);
+  // The loop also visits the texts that it adds.
+  for (const text of texts) {
+    for (const line of text.split(/[\n;&|()]+/)) {
+      const words = (line.match(WORD) ?? []).map((word) => word.replace(/['"]/g, ''));
+      const [program = '', ...args] = withoutLaunchers(words);
+      if (texts.size < SCRIPTS_MAX)
+        texts.add(codeOf([/^(?:\.|source)$/.test(program) ? 'sh' : program, ...args], place) ?? '');
+    }
+  }
+  return [...texts].join('\n');
 }
 
 /** Returns the scripts of the package in a folder. */
@@ -105,17 +123,27 @@ function withAssignments({ folder, env }: Place, code: string): Place {
 }
 
 /** Returns the shell code that a command runs, or null if the command is no known script. */
-export function codeOf([program = '', ...args]: readonly string[], { folder, env = {} }: Place): string | null {
+function codeOf([program = '', ...args]: readonly string[], { folder, env = {} }: Place): string | null {
   const name = basename(program);
-  if (/^(?:p?npm|yarn)$/.test(name)) return codeOfPackageScript(name, args, folder);
+  if (/^(?:p?npm|yarn)$/.test(name))
+    return hasOwnShell({ folder, env }) ? null : codeOfPackageScript(name, args, folder);
   if (/^g?make$/.test(name)) return recipeOf(args, folder, Object.keys(env));
   const isShell = /^(?:ba|da)?sh$/.test(name);
   // Package managers install programs as shell scripts too.
   if (!isShell && (!program.includes('/') || /node_modules\/\.bin\//.test(program))) return null;
   const path = resolve(folder, isShell ? (args[0] ?? '') : program);
-  if (!existsSync(path) || statSync(path).size > SCRIPT_BYTES_MAX) return null;
+  const file = existsSync(path) ? statSync(path) : null;
+  if (!file?.isFile() || file.size > SCRIPT_BYTES_MAX) return null;
   const text = readTextOrEmpty(path);
   return isShell || /^#!.*\b(?:ba|da)?sh\b/.test(text) ? text : null;
+}
+
+/** Returns whether a package manager is set to run its scripts with a program that may be a wrapper. */
+function hasOwnShell({ folder, env = {} }: Place): boolean {
+  const variables = Object.entries(env).map((pair) => pair.join('='));
+  const settings = [textOfFiles(folder, ['.npmrc', '.yarnrc', 'pnpm-workspace.yaml']), ...variables].join('\n');
+  const shells = settings.matchAll(/^(?:p?npm_config_)?"?script[-_]?shell"?[ =:]+(.*)/gim);
+  return shells.some(([, shell = '']) => !isUsualShell(shell));
 }
 
 function codeOfPackageScript(manager: string, args: readonly string[], folder: string): string | null {

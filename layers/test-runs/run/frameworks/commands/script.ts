@@ -4,13 +4,15 @@ import { isVirtualEnvironment } from '../../project/python-environments.ts';
 import type { Framework, FrameworkRequest, Script } from '../common/framework.ts';
 import { commandText, findProgram, shellWords } from '../common/invocation.ts';
 import { expectingOwnBuilds } from '../cpp/ctest.ts';
+import { observingRails } from '../ruby/rails.ts';
 import { observingRSpec } from '../ruby/rspec.ts';
 import { findLaunchers, findLaunchersOfProject } from './find-launchers.ts';
 import { MAKEFILES } from './makefile.ts';
-import { codeOf, scriptsOfPackage, shapeOf } from './script-steps.ts';
+import { reachableCode, scriptsOfPackage, shapeOf } from './script-steps.ts';
 import { textOfFiles, wholeCommand } from './whole-command.ts';
 
 const ENVIRONMENTS = ['venv', '.venv', 'env'];
+const RAILS_TEST = /\b(?:rails|rake)\b[^;&|\n]* test\b/;
 const ONLY_FAILURES = /\bjest\b[^;&|\n]* (?:-f|--only-?failures)\b/i;
 
 /** Returns the framework for a command that runs unchanged, while the frameworks that it starts are divided. */
@@ -21,16 +23,19 @@ export function scriptFramework(request: FrameworkRequest, detect: Script['detec
   const words = source.split(/[^\w.]/);
   const named = findLaunchers(command, folder);
   const { hasOtherSteps, lastStart } = shapeOf(command, request);
-  const code = codeOf(command, request) ?? '';
+  const code = reachableCode(command, request);
+  const text = `${source}\n${code}`;
   const whole = wholeCommand({ id, script: shellWords(command), source, code, folder }, null);
+  // A script that sets one of Ruby's variables could replace the observer's, or give it a default.
+  const mayStartRails = existsSync(join(folder, 'bin/rails')) && RAILS_TEST.test(text) && !/RUBY(?:OPT|LIB)/.test(text);
   const framework: Framework = {
     ...whole,
     run(tests) {
-      const step = whole.run(tests);
+      const step = mayStartRails ? observingRails(whole.run(tests), id) : whole.run(tests);
       // shim.sh loads this observer into an RSpec that runs by itself.
       return { ...step, files: { ...step.files, ...observingRSpec(id) } };
     },
-    script: { id, detect, hasOtherSteps, lastStart, rereadsFailures: ONLY_FAILURES.test(`${source}\n${code}`) },
+    script: { id, detect, hasOtherSteps, lastStart, rereadsFailures: ONLY_FAILURES.test(text) },
     // Workers get a virtual environment only if the command uses it.
     installed: ENVIRONMENTS.filter((name) => words.includes(name) && isVirtualEnvironment(join(folder, name))),
     launchers: named.length > 0 ? named : findLaunchersOfProject(folder),

@@ -14,10 +14,9 @@ quorate_enter_part() {
   QUORATE_TEST_BUILD=$QUORATE_TEST_BUILD/part-$1
 }
 
-# `quorate_end_part KEY CODE` saves the exit code of a step, keeps the first one that is not 0 in `$quorate_first`, and
-# copies the files that are merged to where the client looks for them.
+# `quorate_end_part KEY CODE` keeps the first exit code that is not 0 in `$quorate_first`, and copies the files that
+# are merged to where the client looks for them.
 quorate_end_part() {
-  echo "$2" >"$QUORATE_TEST_OUT/part-$1.exit"
   [ "$quorate_first" != 0 ] || quorate_first=$2
   quorate_copy_up "$1" coverage
   quorate_copy_up "$1" final

@@ -1,14 +1,12 @@
-import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import { shellCode } from '../../../../../src/base/shell-code.ts';
 import { quote } from '../../../../../src/base/text.ts';
-import type { TestStep, TestStepResult } from '../common/framework.ts';
-import { readExitCode } from '../common/step-files.ts';
+import type { TestStep } from '../common/framework.ts';
 
 const FUNCTIONS = shellCode(readFileSync(new URL('./sub-steps.sh', import.meta.url), 'utf8'));
 
 /** A step inside of another one. Its folders are the subfolders `part-KEY` of the outer step's folders. */
-export interface SubStep {
+interface SubStep {
   readonly key: number;
   readonly step: TestStep;
 }
@@ -23,13 +21,6 @@ export function joinSteps(steps: readonly SubStep[]): TestStep {
   return { script, files: Object.fromEntries(files), ...(writesReports && { writesReports }) };
 }
 
-/** Returns the result of one of the joined steps, or null if that step has not started. */
-export async function resultOfSubStep(result: TestStepResult, key: number): Promise<TestStepResult | null> {
-  if (!existsSync(join(result.folder, `part-${key}.exit`))) return null;
-  const exitCode = await readExitCode(result, `part-${key}`);
-  return { ...result, exitCode, folder: join(result.folder, `part-${key}`) };
-}
-
 function scriptOf({ key, step }: SubStep): string {
   const part = `part-${key}`;
   const moves = Object.keys(step.files ?? {}).map(
@@ -38,7 +29,6 @@ function scriptOf({ key, step }: SubStep): string {
   return [
     `quorate_create_part ${key}`,
     ...moves,
-    `: >"$QUORATE_TEST_OUT/${part}.exit"`,
     `(quorate_enter_part ${key}; eval ${quote(step.script)})`,
     `quorate_end_part ${key} $?`,
   ].join('\n');

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Framework, FrameworkRequest } from '../common/framework.ts';
 import { findFramework } from '../common/invocation.ts';
+import { type EnvironmentEnd, textAfter } from './environment-results.ts';
 import { environmentsFramework, flagsOf, mayRunWhole, sharesCoverage, sortArguments } from './environments.ts';
 import { NotDivided } from '../common/not-divided.ts';
 
@@ -20,12 +21,20 @@ const ONE_AT_A_TIME = / (-p|--parallel)[ =]?[01]\b/;
 const FAILS_FAST = /^TOX_?FAIL_FAST=(true|1|yes|on)$/i;
 const RESULT_JSON = /^TOX_?RESULT_JSON=./i;
 const STOPS_EARLY = 'it stops after a failed environment';
-const SKIPPED = String.raw`: SKIP \(`;
+/** Matches what follows the name of an environment when it ends, and again in the summary. */
+const END = /^(?<word>OK|SKIP|(?:IGNORED )?FAIL)(?: code (?<code>-?\d+))? (?:\((?<seconds>[\d.]+)[= ]|\S in \d)/;
+const SKIP_REASON = 'tox skipped it: its interpreter is missing, or it is for another platform';
 /**
- * A script that records whether tox skipped the environment, and passes if so. tox fails if it skips all of its
- * environments, but each step has only one, so `conclude` decides that for the whole run.
+ * A script that records whether tox has skipped all environments of a batch, and passes if so. tox fails then, but a
+ * batch may have only some of them, so `conclude` decides that for the whole run.
  */
-const NOTE_SKIP = `if grep -Eq '^ +[^ ]+${SKIPPED}' "$QUORATE_TEST_OUT/command.log"; then quorate_code=0; echo skipped; else echo ran; fi >"$QUORATE_TEST_OUT/final"`;
+const NOTE_SKIPS = String.raw`quorate_code=$?
+if [ "$(sed -nE 's/.*  [^ ]+: (OK|SKIP|FAIL|IGNORED) .*seconds\)$/\1/p' "$QUORATE_TEST_OUT/command.log" | sort -u)" = SKIP ]; then
+  echo skipped >"$QUORATE_TEST_OUT/final"
+  exit 0
+fi
+echo ran >"$QUORATE_TEST_OUT/final"
+exit $quorate_code`;
 
 interface Environment {
   readonly name: string;
@@ -46,7 +55,7 @@ export function detectTox(request: FrameworkRequest): Framework | null {
   if (variables.some((pair) => RESULT_JSON.test(pair)))
     throw new NotDivided('it writes one report of all environments');
   if (mayRunWhole(request) && existsSync(join(request.folder, 'toxfile.py')))
-    throw new NotDivided('the hooks of toxfile.py may need one process; --workers N divides it');
+    throw new NotDivided('listing its environments would run the hooks of toxfile.py; --workers N divides it');
   const hasSubcommand = /^(r|run|p|run-parallel)$/.test(found.args[0] ?? '');
   const args = sortArguments(found.args.slice(hasSubcommand ? 1 : 0), FLAGS);
   const tox = (subcommand: string, selecting: readonly string[]): readonly string[] =>
@@ -56,23 +65,33 @@ export function detectTox(request: FrameworkRequest): Framework | null {
   return environmentsFramework(request, {
     name: 'tox',
     term: 'environment',
+    variable: 'TOX_ENV_NAME',
     isParallel: PARALLEL.test(mode) && !ONE_AT_A_TIME.test(mode),
     list: tox('config', [...args.selecting, ...keys]),
     readList(lines) {
       if (lines.includes('fail_fast = True')) throw new NotDivided(STOPS_EARLY);
       return inUnits(environmentsIn(lines));
     },
-    run: (...selecting) => tox('run', selecting),
-    after: `quorate_code=$?\n${NOTE_SKIP}\nexit $quorate_code`,
-    skipReason: (line, name) =>
-      new RegExp(`^ +${RegExp.escape(name)}${SKIPPED}`).test(line)
-        ? 'tox skipped it: its interpreter is missing, or it is for another platform'
-        : undefined,
+    run: (names) => tox('run', names ? ['-e', names.join(',')] : args.selecting),
+    after: NOTE_SKIPS,
+    isStart: (line, name) => line.startsWith(`${name}: `),
+    readEnd,
     conclude: (finals) =>
       finals.some((files) => Object.values(files).includes('ran\n'))
         ? null
         : { script: 'echo tox has skipped all environments; exit 1' },
   });
+}
+
+function readEnd(line: string, name: string): EnvironmentEnd | undefined {
+  // The summary is indented, and its first line continues a line that the last command has left open.
+  const rest = textAfter(line, `  ${name}: `) ?? (line.startsWith(`${name}: `) ? line.slice(name.length + 2) : '');
+  const { word, code, seconds } = END.exec(rest)?.groups ?? {};
+  if (word === undefined) return undefined;
+  const time = seconds !== undefined && { ms: Number(seconds) * 1000 };
+  if (word === 'SKIP') return { status: 'skipped', message: SKIP_REASON, ...time };
+  const message = code === undefined ? 'it has failed' : `the exit code was ${code}`;
+  return { status: word === 'FAIL' ? 'failed' : 'passed', message, ...time };
 }
 
 /** Parses the output of `tox config`. The environments that build packages have none of the keys, and are left out. */

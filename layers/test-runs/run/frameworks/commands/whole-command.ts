@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { shellCode } from '../../../../../src/base/shell-code.ts';
-import type { BatchResults, CaseResult, Test } from '../../../../../src/testing/test.ts';
+import type { BatchResults, CaseResult, Test, TestResult } from '../../../../../src/testing/test.ts';
 import { readTextOrEmpty } from '../../../../../node/platform/fs/files.ts';
 import type { Detect, Framework, FrameworkRequest, TestStep, TestStepResult } from '../common/framework.ts';
 import { commandText, shellWords } from '../common/invocation.ts';
@@ -40,7 +40,7 @@ export interface WholeCommand {
   readonly script: string;
   /** All that is known about what the command runs, such as the text of a script or a Makefile. */
   readonly source: string;
-  /** The code of the command, if it is a shell script. Unlike `source`, it does not decide which files are returned. */
+  /** The shell code that the command reaches. Unlike `source`, it does not decide which files are returned. */
   readonly code?: string;
   /** The folder of the command on this machine. */
   readonly folder: string;
@@ -71,7 +71,7 @@ export function wholeCommand(command: WholeCommand, reason: string | null, obser
     },
     run() {
       const text = `${command.source}\n${command.code ?? ''}`;
-      const step = runWhole(command, DEFAULT_PYTHONPATH.test(text) ? 'output' : 'python');
+      const step = runWhole(command.script, DEFAULT_PYTHONPATH.test(text) ? undefined : observePython(command.id));
       if (DEFAULT_OPTIONS.test(text)) return step;
       const { script, files } = observeJavaScript(command.id);
       return { ...step, script: `${script}\n${step.script}`, files: { ...step.files, ...files } };
@@ -93,7 +93,7 @@ export function undivided(request: FrameworkRequest, { message, observer }: NotD
   const whole = wholeCommand({ id, script: shellWords(command), source: id, folder }, message, observer);
   if (observer === undefined) return whole;
   const { script, files = {} } = observer.step(command, id);
-  return { ...whole, run: () => ({ ...runWhole({ id, script }, 'output'), files }) };
+  return { ...whole, run: () => ({ ...runWhole(script), files }) };
 }
 
 /** Wraps `detect`, so that neither it nor its frameworks throw NotDivided. They run the command whole instead. */
@@ -142,12 +142,12 @@ export function textOfFiles(folder: string, names: readonly string[]): string {
 /**
  * Returns the step that runs a command whole, and leaves the files `command.*`. A daemon that keeps the output open
  * does not hold up the end of the step.
+ * @param observer the first lines and the files of the step
  */
-export function runWhole({ id, script }: Pick<WholeCommand, 'id' | 'script'>, observed: 'python' | 'output'): TestStep {
-  const observer = observed === 'python' ? observePython(id) : { script: '', files: {} };
+export function runWhole(script: string, observer: TestStep = { script: '' }): TestStep {
   return {
+    ...observer,
     showsOutput: true,
-    files: observer.files,
     script: [
       observer.script,
       FUNCTIONS,
@@ -158,43 +158,69 @@ export function runWhole({ id, script }: Pick<WholeCommand, 'id' | 'script'>, ob
   };
 }
 
-/**
- * Reads the result of a command that ran whole. Only the exit code decides. Unless `result.omitsSummary` is set, a
- * nonzero exit code adds a failed case for the command itself. The command may have stopped at its first failed case,
- * so neither the quarantine of that case nor its success in another attempt shows that the remaining cases pass.
- */
-export async function readWhole(test: Test, result: TestStepResult, observer?: Observer): Promise<BatchResults> {
+/** Reads the result of a command that ran whole. Only the exit code decides. */
+async function readWhole(test: Test, result: TestStepResult, observer?: Observer): Promise<BatchResults> {
   const exitCode = await readExitCode(result, 'command');
   if (exitCode === null) return { results: new Map(), unfinished: { test: test.id } };
-  const ms = await durationOf(result);
-  const reported = await (observer?.readCases?.(result) ?? reportedCases(test, result));
+  const cases = await (observer?.readCases?.(result) ?? reportedCases(test, result, observer !== undefined));
+  const failure = exitCode === 0 ? null : { message: `the exit code was ${exitCode}`, output: result.output };
+  const read = resultOfCommand(test, { ms: await durationOf(result), cases, failure });
+  return { results: new Map([[test.id, result.omitsSummary ? withoutSummary(read) : read]]) };
+}
+
+/**
+ * Returns the result of a command from the cases that it has reported. A failure adds a failed case for the command
+ * itself. The command may have stopped at its first failed case, so neither the quarantine of that case nor its success
+ * in another attempt shows that the remaining cases pass.
+ */
+export function resultOfCommand(
+  test: Test,
+  { ms, cases, failure }: TestResult & { readonly failure: Required<Pick<CaseResult, 'message' | 'output'>> | null },
+): TestResult {
   const own = { suite: test.suite, name: test.id, ms, selector: [] };
-  const failure = {
-    message: `the exit code was ${exitCode}`,
-    output: result.output,
-    outside: true,
-    isSummary: true,
-  } as const;
+  if (failure === null)
+    return { ms, cases: cases.length > 0 ? cases.map(skipIfFailed) : [{ ...own, status: 'passed' }] };
   const withOutput = (one: CaseResult): CaseResult =>
-    isFailed(one) ? { ...one, output: one.output || result.output } : one;
-  const summary: CaseResult[] = result.omitsSummary ? [] : [{ ...own, status: 'failed', ...failure }];
-  const cases = exitCode === 0 ? reported.map(skipIfFailed) : [...reported.map(withOutput), ...summary];
-  const isOnlyCase = cases.length === 0 && exitCode === 0;
-  return { results: new Map([[test.id, { ms, cases: isOnlyCase ? [{ ...own, status: 'passed' }] : cases }]]) };
+    isFailed(one) ? { ...one, output: one.output || failure.output } : one;
+  return {
+    ms,
+    cases: [...cases.map(withOutput), { ...own, ...failure, status: 'failed', outside: true, isSummary: true }],
+  };
 }
 
-/** Returns the cases that a plugin has reported, or else those that can be recognized in the command's output. */
-async function reportedCases(test: Test, result: TestStepResult): Promise<readonly CaseResult[]> {
+export function withoutSummary({ ms, cases }: TestResult): TestResult {
+  return { ms, cases: cases.filter(({ isSummary }) => !isSummary) };
+}
+
+/**
+ * Returns the cases that plugins have reported, and those that can be recognized in the command's output.
+ * @param isOneFramework whether the output can only repeat what a plugin has reported
+ */
+async function reportedCases(
+  test: Test,
+  result: TestStepResult,
+  isOneFramework: boolean,
+): Promise<readonly CaseResult[]> {
   const observed = (await readResults([test], result)).results.get(test.id)?.cases ?? [];
-  if (observed.length > 0) return observed;
-  const lines = (): AsyncIterable<string> => readStepLines(result, 'command.log');
-  const compiled = [...(await readGoText(lines())), ...(await readCargoText(lines()))];
-  if (compiled.length > 0) return compiled;
-  const printed = (await readTap(join(result.folder, 'command.log')))?.cases ?? (await readMarks(lines()));
-  return printed.map((one) => ({ ...one, suite: one.suite || test.suite, selector: [] }));
+  if (isOneFramework && observed.length > 0) return observed;
+  return await withPrintedCases(test, observed, () => readStepLines(result, 'command.log'));
 }
 
-async function durationOf(result: TestStepResult): Promise<number> {
+/** Adds the cases of the frameworks without a plugin, which can be recognized in the output of a command. */
+export async function withPrintedCases(
+  test: Test,
+  observed: readonly CaseResult[],
+  lines: () => AsyncIterable<string>,
+): Promise<readonly CaseResult[]> {
+  const known = [...observed, ...(await readGoText(lines())), ...(await readCargoText(lines()))];
+  // The frameworks with a plugin can print TAP too.
+  const tap = known.length === 0 ? await readTap(lines()) : null;
+  const printed = tap?.cases ?? (await readMarks(lines()));
+  return [...known, ...printed.map((one) => ({ ...one, suite: one.suite || test.suite, selector: [] }))];
+}
+
+/** Returns how long the command of a `runWhole` step has run, in milliseconds. */
+export async function durationOf(result: TestStepResult): Promise<number> {
   const [start = 0, end = 0] = (await Array.fromAsync(readStepLines(result, 'command.times'))).map(Number.parseFloat);
   return Math.max(end - start, 0) * 1000 || 0;
 }

@@ -278,6 +278,8 @@ export interface FrameworkRequest {
   readonly runsAll?: boolean;
   /** The patterns that select tests, for a framework whose ids are known only while the tests run. */
   readonly patterns?: TestPatterns | undefined;
+  /** The entries of the quarantine, for a build that must continue after these failures and stop after others. */
+  readonly quarantined?: readonly string[];
 }
 
 export function isSplitRequested({ split, splitsOnlyToFilter }: FrameworkRequest): boolean {

@@ -21,6 +21,9 @@ const TAKES_VALUE = new RegExp(
 );
 /** The launchers for which one of those options is a switch instead. */
 const SWITCH = /^((time|coverage) -p|(yarn|p?npm) -s|pnpm -w|uvx? -[ns])$/;
+/** Matches the options with which a launcher drops or replaces the variables that load our plugins. */
+const HIDES_PLUGINS =
+  /(?:^| )(?:--node-options\b|(?:-u ?|--unset[= ])(?:PYTHONPATH|NODE_OPTIONS)\b|env (?:-i?|--ignore-environment)(?: |$))/;
 const PYTHON = /^(python|pypy)[\d.]*$/;
 const SCRIPT = /\.((ba)?sh|py|[cm]?[jt]s|rb)$/;
 
@@ -58,7 +61,9 @@ export function findFramework(
   program: RegExp,
 ): ProgramInvocation | null {
   const found = findProgram(command, program);
-  return found !== null && name === null && hasWrapper(found.program.slice(0, -1)) ? null : found;
+  if (found === null || name !== null) return found;
+  const launchers = found.program.slice(0, -1);
+  return hasWrapper(launchers) || HIDES_PLUGINS.test(launchers.join(' ')) ? null : found;
 }
 
 /** Returns whether launchers start another program, which may have steps of its own around the framework. */

@@ -13,6 +13,7 @@ import { readJunit } from '../../results/read-junit.ts';
 import type { Framework, TestStepResult } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
 import { isFailed, unexplainedExit } from '../common/plugin-events.ts';
+import { linesIn } from '../common/step-files.ts';
 import { readTap, type ReportedCases, TAP_SEPARATOR } from './read-tap.ts';
 
 /**
@@ -209,7 +210,7 @@ async function readExecution(stem: string, format: Format): Promise<Execution | 
   const endLine = (await readIfPresent(`${stem}.end`))?.toString() ?? '';
   const end = /^(\d+) ([\d.]+) ([\d.]+)\n$/.exec(endLine);
   if (end === null) return null;
-  const report = await (format === 'junit' ? readRequiredCases(stem) : readTap(`${stem}.log`));
+  const report = await (format === 'junit' ? readRequiredCases(stem) : readTap(linesIn(`${stem}.log`)));
   return {
     ...(report ?? { cases: [], problem: null }),
     hasReport: report !== null,

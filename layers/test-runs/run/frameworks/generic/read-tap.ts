@@ -5,7 +5,6 @@ import { z } from 'zod';
 import type { CaseResult } from '../../../../../src/testing/test.ts';
 import { clipOutput } from '../../results/describe-case.ts';
 import { isFailed } from '../common/plugin-events.ts';
-import { linesIn } from '../common/step-files.ts';
 
 /**
  * A line that identifies the output as TAP. A failure counts even without a plan, which a program that ends early may
@@ -30,9 +29,9 @@ const Diagnostics = z.record(z.string(), z.unknown()).catch({});
 
 /**
  * Reads the Test Anything Protocol with its subtests, even if several documents follow each other. Returns null if the
- * file has another format.
+ * lines have another format.
  */
-export async function readTap(path: string): Promise<ReportedCases | null> {
+export async function readTap(lines: AsyncIterable<string>): Promise<ReportedCases | null> {
   const documents: Level[] = [];
   let current = new Level(new Parser());
   let isTap = false;
@@ -42,7 +41,7 @@ export async function readTap(path: string): Promise<ReportedCases | null> {
     current = new Level(new Parser());
     isTap = false;
   };
-  for await (const line of linesIn(path)) {
+  for await (const line of lines) {
     if (isTap && (VERSION_LINE.test(line) || (FIRST_LINE.test(line) && current.problem() === null))) endDocument();
     isTap ||= TAP_LINE.test(line);
     current.parser.write(`${line}\n`);

@@ -50,6 +50,12 @@ export class ExecutionFilter {
     });
   }
 
+  /** Returns Java's regular expressions for the ids of the executions that may run although they do not count. */
+  uncountedIds(): readonly string[] {
+    if (this.#filters.some(({ source }) => ABOUT_EXECUTION.test(source))) return ['.*'];
+    return this.#exclusions.map(({ source }) => String.raw`(?=\S+ \(\S+\)$).*(?:${source}).*`);
+  }
+
   /**
    * Returns whether the results of an execution count.
    * @param all the executions of its batch

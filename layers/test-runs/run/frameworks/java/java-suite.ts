@@ -19,7 +19,11 @@ import { ExecutionFilter } from './executions.ts';
  * The plugin of a batch gets the file `classes`, with the line `only` or `except` and then one outer class per line.
  * The file `excluded` has a line `CLASS (EXECUTION)` for each class that one execution must leave out, and
  * `omitted` a line `EXECUTION CLASS#METHOD` for each such method.
- * If it also gets the file `continue`, failed tests do not end the build, so that a quarantined one hides nothing.
+ *
+ * With filters or a quarantine, it also gets the file `continue`. The build then continues after the failures that do
+ * not count, so that they hide nothing, and ends after any other, as it does alone. A failure does not count if its
+ * class is not in the batch, or if a line of that file is a regular expression for one of its names: the class, the
+ * outer class, `CLASS#NAME`, the execution, or `OUTER_CLASS (EXECUTION)`.
  */
 const OTHER_CLASSES = 'other classes';
 const ALL_CLASSES = 'all classes';
@@ -83,8 +87,9 @@ export interface JavaTool {
 
 /** Returns the framework for a command of Maven or Gradle. */
 export function javaSuite(tool: JavaTool, request: FrameworkRequest): Framework {
-  const { command, needsList = false, patterns } = request;
+  const { command, needsList = false, patterns, quarantined = [] } = request;
   const filter = new ExecutionFilter(patterns);
+  const uncounted = [...quarantined.map(patternOfEntry), ...filter.uncountedIds()].join('\n');
   let hasRun = false;
   let notice: string | undefined;
   let listed: readonly Test[] = [];
@@ -122,13 +127,19 @@ find . -type f -path '*/src/*[tT]est/*' ! -path '*/src/*/src/*' | sort >"$QUORAT
     },
     run(tests) {
       hasRun = true;
-      const selection = { classes: formatSelection(tests, listed), ...(needsList && { continue: '' }) };
+      const selection = { classes: formatSelection(tests, listed), ...(needsList && { continue: uncounted }) };
       const excluded = filter.excludedIds(tests).join('\n');
       const omitted = tests.flatMap(({ omits = [] }) => omits).join('\n');
       return { script: withLogFiles(script, 'command'), files: { ...files, ...selection, excluded, omitted } };
     },
     readResults: (tests, result) => readBatch(tool, tests, { listed, filter, continues: needsList }, result),
   };
+}
+
+/** Returns Java's regular expression for an entry of the quarantine, without the label that it may have in a script. */
+function patternOfEntry(entry: string): string {
+  const literals = entry.replace(/^\[.*?\] /, '').split('*');
+  return literals.map((text) => text.replace(/[^\p{L}\p{N} ]/gu, '\\$&').replaceAll(' ', String.raw`\s+`)).join('.*');
 }
 
 /** Returns a command that joins the files which an expression of `find` matches into one output of the step. */
@@ -206,7 +217,7 @@ async function readBatch(
   const outside = `the tests failed outside of a class\n${step.output}`;
   if (!hasStopped) {
     const error = continues && hasFailed && !classes.some(hasFailure) ? outside : damage;
-    // With the file `continue`, the build exits with 0 despite failed tests, so the results must show the failure.
+    // With the file `continue`, the build may exit with 0 despite failed tests, so the results must show the failure.
     const mayHideError = results.values().some(hasFailure);
     for (const result of results.values()) Object.assign(result, { mayHideError });
     return { results, mayHideError, ...(error !== undefined && { error }) };

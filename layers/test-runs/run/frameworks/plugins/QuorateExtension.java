@@ -5,11 +5,15 @@ import java.nio.file.*;
 import java.nio.file.attribute.FileTime;
 import java.util.*;
 import java.util.function.*;
+import java.util.regex.PatternSyntaxException;
 import java.util.stream.*;
 import javax.inject.*;
+import javax.xml.parsers.*;
 import org.apache.maven.execution.*;
 import org.apache.maven.plugin.*;
 import org.apache.maven.project.MavenProject;
+import org.w3c.dom.*;
+import org.xml.sax.SAXException;
 
 /**
  * An extension for Maven that selects classes and collects reports, with the files that java-suite.ts describes. It uses
@@ -35,6 +39,8 @@ public class QuorateExtension implements MojoExecutionListener, ProjectExecution
   /** The executions whose reports a script may read, and the folders in which it expects them. */
   final Map<MavenProject, Mojo> followed = new HashMap<>();
   final Map<Mojo, Path> usualFolders = new HashMap<>();
+  /** The executions that were made to ignore failed tests. */
+  final Set<Mojo> continued = new HashSet<>();
   int executions;
 
   @Override public void beforeProjectExecution(ProjectExecutionEvent event) {}
@@ -52,7 +58,8 @@ public class QuorateExtension implements MojoExecutionListener, ProjectExecution
     try {
       if (unchecked.remove(event.getMojo()))
         Files.write(out.resolve("final-" + nameOf(event)), (hasRunCase(event.getMojo()) ? "ran" : "none").getBytes("UTF-8"));
-    } catch (IOException error) {
+      if (continued.remove(event.getMojo()) && hasCountedFailure(event)) throw new MojoExecutionException("There are test failures.");
+    } catch (IOException | ParserConfigurationException error) {
       throw new MojoExecutionException("Quorate cannot observe the tests: " + error, error);
     }
   }
@@ -66,7 +73,10 @@ public class QuorateExtension implements MojoExecutionListener, ProjectExecution
     Mojo mojo = event.getMojo();
     try {
       if (isSet(mojo, "disableXmlReport")) set(mojo, "disableXmlReport", false);
-      if (Files.exists(selection.resolveSibling("continue")) && mayIgnoreFailures(mojo)) set(mojo, "testFailureIgnore", true);
+      if (Files.exists(selection.resolveSibling("continue")) && mayIgnoreFailures(mojo)) {
+        if (!isSet(mojo, "testFailureIgnore")) continued.add(mojo);
+        set(mojo, "testFailureIgnore", true);
+      }
       if (Files.exists(selection) && isDivisible(mojo, goalsAfter(event)) && canNarrowTest(event)) select(event);
       else {
         observed.put(event.getProject(), event);
@@ -83,6 +93,48 @@ public class QuorateExtension implements MojoExecutionListener, ProjectExecution
    */
   static boolean mayIgnoreFailures(Mojo mojo) {
     return fieldOf(mojo, "testFailureIgnore") != null && !isSet(mojo, "failOnFlakeCount") && !isSet(mojo, "skipAfterFailureCount");
+  }
+
+  /** Returns whether an execution has a failure after which the build must not continue. */
+  boolean hasCountedFailure(MojoExecutionEvent event) throws IOException, ParserConfigurationException {
+    List<String> patterns = Files.readAllLines(selection.resolveSibling("continue"));
+    List<String> lines = Files.readAllLines(selection);
+    String execution = nameOf(event);
+    for (Map.Entry<Path, FileTime> report : reportsOf(event.getMojo()).entrySet()) {
+      if (report.getValue().equals(oldReports.get(report.getKey()))) continue;
+      String owner = report.getKey().getFileName().toString().replaceAll("^TEST-|([$-].*)?[.]xml$", "");
+      boolean isSelected = lines.subList(1, lines.size()).contains(owner) == lines.get(0).equals("only");
+      if (!isSelected) continue;
+      for (Element failed : failedCases(report.getKey())) {
+        String suite = failed.getAttribute("classname");
+        List<String> names = Arrays.asList(owner, suite, suite + "#" + failed.getAttribute("name"), execution, owner + " (" + execution + ")");
+        if (names.stream().noneMatch(name -> patterns.stream().anyMatch(pattern -> mayMatch(name, pattern)))) return true;
+      }
+    }
+    return false;
+  }
+
+  static List<Element> failedCases(Path report) throws IOException, ParserConfigurationException {
+    List<Element> cases = new ArrayList<>();
+    try {
+      Document document = DocumentBuilderFactory.newInstance().newDocumentBuilder().parse(report.toFile());
+      for (String kind : Arrays.asList("failure", "error")) {
+        NodeList found = document.getElementsByTagName(kind);
+        for (int at = 0; at < found.getLength(); at++) cases.add((Element) found.item(at).getParentNode());
+      }
+    } catch (SAXException error) {
+      // The client reads this report too, and fails the run if it is damaged.
+    }
+    return cases;
+  }
+
+  /** A pattern of the user's that only JavaScript understands may match anything. */
+  static boolean mayMatch(String name, String pattern) {
+    try {
+      return name.matches(pattern);
+    } catch (PatternSyntaxException error) {
+      return true;
+    }
   }
 
   List<String> goalsAfter(MojoExecutionEvent event) {

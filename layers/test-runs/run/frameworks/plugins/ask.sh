@@ -6,6 +6,8 @@
 _starts=$QUORATE_TEST_STARTS
 _inputs=$QUORATE_TEST_IN
 [ ! -f "$_inputs/assistant" ] || trap '' TERM
+_extras=none
+[ "$(/bin/sh "$_inputs/inherited.sh" $PPID)" = "$(cat "$_starts/inherited")" ] || _extras=inherited
 # A command substitution has its own descriptors 1 and 2, so the checks below look at these copies.
 exec 6>&2 7>&1
 
@@ -113,9 +115,11 @@ find_wrapper() {
   done 2>/dev/null
 }
 
-# Prints the commands that set the limits of this process. A hard limit comes twice, because it may rise or fall.
+# Prints the commands that set the priority and the limits of this process. A hard limit comes twice, because it may
+# rise or fall.
 print_limits() {
   echo '{'
+  echo "[ \"\$(nice)\" = '$(nice 2>/dev/null)' ] || /bin/sh -c 'renice $(nice 2>/dev/null) -p \$PPID' >/dev/null"
   for _resource in c d f l m n p s t u v; do
     for _kind in H S H; do
       printf 'ulimit -%s -%s ' "$_kind" "$_resource"
@@ -136,8 +140,12 @@ without() {
 PATH=$(without "$PATH" "$_starts/bin:")
 NODE_OPTIONS=$(without "$NODE_OPTIONS" "--require \"$_inputs/node_modules/preload.cjs\"")
 PYTHONPATH=$(without "$(without "$PYTHONPATH" "$_inputs:")" "$_inputs")
+RUBYOPT=$(without "$RUBYOPT" ' -rquorate_rails')
+RUBYLIB=$(without "$(without "$RUBYLIB" "$_inputs:")" "$_inputs")
 case $NODE_OPTIONS in *[!' ']*) ;; *) unset NODE_OPTIONS ;; esac
 [ -n "$PYTHONPATH" ] || unset PYTHONPATH
+[ -n "$RUBYOPT" ] || unset RUBYOPT
+[ -n "$RUBYLIB" ] || unset RUBYLIB
 unset QUORATE_TEST_STARTS QUORATE_TEST_IN QUORATE_TEST_OUT QUORATE_TEST_BUILD QUORATE_TEST_PYTHON
 
 _id=$$
@@ -150,8 +158,8 @@ list_callers >"$_own/callers"
 _engine=$(cat "$_starts/engine" 2>/dev/null)
 _company=alone
 if has_neighbours; then _company=neighbours; fi
-printf '%s\0' "$#" "$_id" "$(pwd -P)" "$_output" "$_input" "$_engine" "$(find_wrapper)" "$_company" "$(env)" "$@" \
-  >"$_own/request" || exit 200
+printf '%s\0' "$#" "$_id" "$(pwd -P)" "$_output" "$_input" "$_engine" "$(find_wrapper)" "$_company" "$_extras" \
+  "$(env)" "$@" >"$_own/request" || exit 200
 # A repeated request says that the script has ended the framework, as `timeout` does.
 [ -f "$_inputs/assistant" ] || trap 'echo "$_id" >"$_starts/requests"; exit 143' TERM
 echo "$_id" >"$_starts/requests" && read -r _code <&8 || exit 200

@@ -1,10 +1,11 @@
 import { readFileSync } from 'node:fs';
-import type { Framework, FrameworkRequest } from '../common/framework.ts';
+import type { Framework, FrameworkRequest, TestStep } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
 import { NotDivided, type Observer } from '../common/not-divided.ts';
 import { readList, readResults } from '../common/plugin-events.ts';
+import { newSeed } from '../common/seed.ts';
 import { readStepLines } from '../common/step-files.ts';
-import { batchFile, findRubyProgram, STEP_MODULE } from './ruby.ts';
+import { batchFiles, findRubyProgram, STEP_MODULE } from './ruby.ts';
 
 const PLUGIN = {
   ...STEP_MODULE,
@@ -21,8 +22,16 @@ const TASK = /^(?:test$|\w+:[a-z])/;
 const NEEDS_CONSENT = 'workers may share more than a database; --workers N divides it';
 
 const OBSERVER: Observer = {
-  step: (command, whole) => ({ script: `${REQUIRE_PLUGIN}\n${shellWords(command)}`, files: { ...PLUGIN, whole } }),
+  step: (command, whole) => observingRails({ script: shellWords(command) }, whole),
 };
+
+/**
+ * Adds to the step of a script what makes Rails report its cases.
+ * @param whole the id of the script
+ */
+export function observingRails({ script, files, ...step }: TestStep, whole: string): TestStep {
+  return { ...step, script: `${REQUIRE_PLUGIN}\n${script}`, files: { ...files, ...PLUGIN, whole } };
+}
 
 /**
  * Returns the framework for the Minitest tests of Rails, or null for any other command. They are divided into files,
@@ -37,6 +46,7 @@ export async function detectRails(request: FrameworkRequest): Promise<Framework 
   const isRequested = hasConsent === true || split === 'file' || name === 'rails';
   if (!isRequested && !needsList) throw new NotDivided(NEEDS_CONSENT, OBSERVER);
   const script = `${REQUIRE_PLUGIN}\n${shellWords(command)}`;
+  const seed = newSeed();
   let reasonToStay = isRequested ? undefined : NEEDS_CONSENT;
   return {
     name: 'rails',
@@ -56,7 +66,7 @@ export async function detectRails(request: FrameworkRequest): Promise<Framework 
     configured: () => ({ notices: reasonToStay ? [`all tests run on one worker, because ${reasonToStay}`] : [] }),
     run: (tests) => ({
       script,
-      files: { ...PLUGIN, ...batchFile(tests), ...(reasonToStay === undefined && { divides: '' }) },
+      files: { ...PLUGIN, ...batchFiles(tests, seed), ...(reasonToStay === undefined && { divides: '' }) },
     }),
     readResults,
   };

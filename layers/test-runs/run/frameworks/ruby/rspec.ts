@@ -3,8 +3,9 @@ import { isSplitRequested, type Framework, type FrameworkRequest } from '../comm
 import { shellWords } from '../common/invocation.ts';
 import { NotDivided, type Observer } from '../common/not-divided.ts';
 import { readList, readResults } from '../common/plugin-events.ts';
+import { newSeed } from '../common/seed.ts';
 import { readStepLines } from '../common/step-files.ts';
-import { batchFile, findRubyProgram, STEP_MODULE } from './ruby.ts';
+import { batchFiles, findRubyProgram, STEP_MODULE } from './ruby.ts';
 
 const PLUGIN = {
   ...STEP_MODULE,
@@ -38,6 +39,7 @@ export async function detectRSpec(request: FrameworkRequest): Promise<Framework 
   if (name !== 'rspec' && findRubyProgram({ command, name }, /^rspec$/) === null) return null;
   if (command.some((word) => word.startsWith('SPEC_OPTS='))) throw new NotDivided('it sets SPEC_OPTS');
   const script = `${REQUIRE_PLUGIN} QUORATE_TEST_SPLIT=${isSplitRequested(request) ? 'yes' : 'no'}\n${shellWords(command)}`;
+  const seed = newSeed();
   let notices: readonly string[] = [];
   return {
     name: 'rspec',
@@ -58,7 +60,7 @@ export async function detectRSpec(request: FrameworkRequest): Promise<Framework 
       return isOneUnit ? tests.map((test) => ({ ...test, unit: 'all files' })) : tests;
     },
     configured: () => ({ notices }),
-    run: (tests) => ({ script, files: { ...PLUGIN, ...batchFile(tests) } }),
+    run: (tests) => ({ script, files: { ...PLUGIN, ...batchFiles(tests, seed) } }),
     readResults,
   };
 }

@@ -23,7 +23,7 @@ const SELECT_PROGRAM = shellCode(readFileSync(new URL('./select-program.sh', imp
 /** The script that Cargo starts before each test program and instead of rustdoc. It runs only selected programs. */
 const SELECT = `${SELECT_PROGRAM}\n${withLogFiles('"$@"', '${_line%%:*}')}`;
 const RUSTDOC = shellCode(readFileSync(new URL('./rustdoc.sh', import.meta.url), 'utf8'));
-const ADDED = `--no-fail-fast --config "target.'cfg(all())'.runner = ['sh', '$QUORATE_TEST_IN/select']"`;
+const ADDED = `--config "target.'cfg(all())'.runner = ['sh', '$QUORATE_TEST_IN/select']"`;
 
 /** The flags that a batch replaces with its own values. None of them affects the result of a test. */
 const REPLACED = {
@@ -68,8 +68,9 @@ export async function detectCargoTest(request: FrameworkRequest): Promise<Framew
   if (flag !== undefined) throw new NotDivided(`${flag} runs no tests`, observer);
   if (MAY_BE_REFUSED.test(`${command.join(' ')} `))
     throw new NotDivided('Cargo may refuse its flags for the output', observer);
+  const stopsEarly = request.runsAll === true && !command.includes('--no-fail-fast');
   const select = (tests: readonly Test[], words = command): TestStep => ({
-    script: `${cargoPrelude(request)}\nquorate_use_selection\n${withLogFiles(cargoCommand(words), 'cargo')}`,
+    script: `${cargoPrelude(request)}\nquorate_use_selection\n${withLogFiles(cargoCommand(words, stopsEarly), 'cargo')}`,
     files: {
       select: SELECT,
       rustdoc: `#!/bin/sh\n${RUSTDOC}`,
@@ -120,13 +121,14 @@ function asLines(lines: readonly string[]): string {
   return `${lines.join('\n')}\n`;
 }
 
-function cargoCommand(command: readonly string[]): string {
+function cargoCommand(command: readonly string[], stopsEarly: boolean): string {
   const end = command.includes('--') ? command.indexOf('--') : command.length;
   const without = (words: readonly string[], flag: RegExp): string => {
     const isValue = (before = ''): boolean => flag.test(before) && WITH_VALUE.test(before);
     return shellWords(words.filter((word, at) => !flag.test(word) && !isValue(words[at - 1])));
   };
-  return `${without(command.slice(0, end), REPLACED.cargo)} ${ADDED} ${without(command.slice(end), REPLACED.harness)}`;
+  const added = stopsEarly ? ADDED : `--no-fail-fast ${ADDED}`;
+  return `${without(command.slice(0, end), REPLACED.cargo)} ${added} ${without(command.slice(end), REPLACED.harness)}`;
 }
 
 /**

@@ -6,7 +6,7 @@ import { projectFolder } from '../../../../support/workloads/project-folder.ts';
 
 async function excused(content: string | Uint8Array, test: Test, names: readonly string[]): Promise<readonly string[]> {
   const { path } = await projectFolder({ list: content });
-  const isQuarantined = await readQuarantine(join(path, 'list'));
+  const { isQuarantined } = await readQuarantine(join(path, 'list'));
   return names.filter((name) => isQuarantined(test, { suite: test.suite, name }));
 }
 

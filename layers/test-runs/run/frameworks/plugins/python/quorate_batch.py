@@ -41,8 +41,9 @@ def failed_teardowns(error: BaseException) -> list[str | None]:
 class Selector:
     """Lists the collected tests, and starts a batch with those that this process is given."""
 
-    def __init__(self, mode: str | None) -> None:
+    def __init__(self, mode: str | None, is_serial: bool) -> None:
         self.mode = mode
+        self.is_serial = is_serial
         self.collected: dict[pytest.Item, int] = {}
         # The files that skip themselves or cannot be imported. Each counts as a test.
         self.uncollected: list[pytest.CollectReport] = []
@@ -84,7 +85,7 @@ class Selector:
         if STEP == "list":
             for reason in reasons_to_run_whole(session.config, self.mode):
                 return note(reason)
-            for reason in () if RUNS_ALL else reasons_for_one_process(session, self.mode):
+            for reason in () if RUNS_ALL else reasons_for_one_process(session, self.mode, self.is_serial):
                 if NEEDS_LIST:
                     emit("list", tests=as_one_unit)
                 return note(reason)

@@ -8,7 +8,7 @@ from collections import defaultdict
 from typing import Any, Generator, Sequence
 
 import pytest
-from quorate_step import PROJECT, REQUEST, Fields, emit, function_of
+from quorate_step import OBSERVED, PROJECT, Fields, emit, function_of
 
 HookWrapper = Generator[None, Any, None]
 
@@ -98,7 +98,7 @@ class Observer:
         self.reports: dict[str, list[pytest.TestReport]] = defaultdict(list)
 
     def add(self, cases: list[Fields]) -> None:
-        emit("end", test=REQUEST["observed"], ms=0, cases=cases)
+        emit("end", test=OBSERVED, ms=0, cases=cases)
 
     def pytest_collectreport(self, report: pytest.CollectReport) -> None:
         if not report.passed:

@@ -49,8 +49,10 @@ def reasons_to_run_whole(config: pytest.Config, mode: str | None) -> Iterator[st
         yield STOPS_EARLY
 
 
-def reasons_for_one_process(session: pytest.Session, mode: str | None) -> Iterator[str]:
+def reasons_for_one_process(session: pytest.Session, mode: str | None, is_serial: bool) -> Iterator[str]:
     config = session.config
+    if is_serial and not REQUEST["hasConsent"]:
+        yield "-n limits its tests to one process; --workers N divides it"
     yield from ("%s needs the whole session" % flag for name, flag in SESSION_OPTIONS.items() if is_set(config, name))
     # Only in a script does the last step add the data of the batches to that of earlier sessions.
     if is_set(config, "cov_append") and not IS_FOLLOWED:
@@ -88,6 +90,11 @@ def xdist_mode(options: Namespace) -> str | None:
     if 1 in (processes, given.get("maxprocesses")):
         return "loadfile"
     return "load" if mode == "no" else mode
+
+
+def asks_for_one_process(options: Namespace) -> bool:
+    """Returns whether the options of xdist ask for one test at a time."""
+    return vars(options).get("numprocesses") in (0, 1) or vars(options).get("maxprocesses") == 1
 
 
 def imports_dependency(module: object) -> bool:

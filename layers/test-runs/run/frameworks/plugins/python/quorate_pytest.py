@@ -15,7 +15,7 @@ from quorate_batch import Selector
 from quorate_cases import HookWrapper, Observer
 from quorate_coverage import Conclusion, CoveragePart
 from quorate_hooks import INNER_HOOKS, session_hooks
-from quorate_listing import JUDGING_HOOK, xdist_mode
+from quorate_listing import JUDGING_HOOK, asks_for_one_process, xdist_mode
 from quorate_remarks import Remarks
 from quorate_step import (
     IN,
@@ -144,10 +144,10 @@ def pytest_cmdline_main(config: pytest.Config) -> HookWrapper:
         return
     end_listing_for_hooks(config)
     mode = xdist_mode(config.option)
+    selector = Selector(mode, asks_for_one_process(config.option))
     limit_failures(config.option.maxfail)
     override(config.option)
     register(Worker(config, mode))
-    selector = Selector(mode)
     coverage = [] if RUNS_ALL else [CoveragePart()]
     for plugin in [Conclusion()] if IS_LAST_STEP else [*coverage, Remarks(), selector]:
         register(plugin)

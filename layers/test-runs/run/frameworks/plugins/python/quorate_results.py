@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from functools import partial
 from typing import Any, Callable, Iterator
 
-from quorate_step import PROJECT, REQUEST, Fields, emit, now
+from quorate_step import OBSERVED, PROJECT, Fields, emit, now
 
 
 def is_placeholder(test: Any) -> bool:
@@ -82,12 +82,12 @@ class Observer(unittest.TestResult):
         return dict(case, outside=True) if is_placeholder(test) and "output" in case else case
 
     def report(self, test: Any, outcome: Fields) -> None:
-        emit("end", test=REQUEST["observed"], ms=0, cases=[self.case_of(test, outcome)])
+        emit("end", test=OBSERVED, ms=0, cases=[self.case_of(test, outcome)])
 
     def report_fixture(self, name: str, outcome: Fields) -> None:
         """Reports a fixture as a case. Its `name` has a form such as `setUpClass (module.Class)`."""
         case = dict(outcome, suite="", name=name, ms=0, **({"outside": True} if "output" in outcome else {}))
-        emit("end", test=REQUEST["observed"], ms=0, cases=[case])
+        emit("end", test=OBSERVED, ms=0, cases=[case])
 
     def note(self, test: Any, **outcome: str) -> None:
         if self.current is None and isinstance(test, unittest.TestCase):

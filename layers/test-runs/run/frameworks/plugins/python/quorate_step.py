@@ -20,6 +20,8 @@ atexit.register(EVENTS.close)
 with open(os.path.join(IN, "request.json"), "rb") as source:
     REQUEST = json.load(source)
 STEP = REQUEST["step"]
+# The test to which the cases of a command that runs whole belong.
+OBSERVED = os.environ.get(REQUEST.get("variable", ""), REQUEST.get("observed"))
 SPLIT = REQUEST.get("split")
 # Filters and quarantines refer to single tests, so they do not work for a command that runs whole.
 NEEDS_LIST = REQUEST.get("needsList") or SPLIT

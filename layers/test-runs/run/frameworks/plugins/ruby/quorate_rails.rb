@@ -15,7 +15,7 @@ module QuorateRails
 
     # Runs when all tests are loaded, and none has started.
     def take_over(options)
-      return unless claim
+      return unless QuorateStep::WHOLE || claim
 
       hide_plugin
       files = files_of_classes
@@ -211,6 +211,14 @@ module QuorateRails
 
   # Extends the functions of the module Minitest.
   module Hooks
+    def process_args(*)
+      return super if QuorateStep::SEED.nil? || ENV.key?('SEED')
+
+      # Minitest takes its default seed from this variable, which the tests must not see.
+      ENV['SEED'] = QuorateStep::SEED.to_s
+      super.tap { ENV.delete('SEED') }
+    end
+
     def init_plugins(options)
       super.tap { QuorateRails.take_over(options) }
     end

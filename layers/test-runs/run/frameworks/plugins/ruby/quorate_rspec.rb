@@ -170,13 +170,21 @@ module QuorateRSpec
       files = selected.group_by { |group| QuorateRSpec.file_of(group) }
       return list(files.keys) unless QuorateStep::BATCH
 
-      wanted = QuorateStep::BATCH & files.keys
       RSpec.configuration.reporter.register_listener(LISTENER, *Listener::NOTIFICATIONS)
       [$stdout, $stderr].each { |stream| stream.singleton_class.prepend(Stream) }
-      super(wanted.map { |file| FileGroups.new(file, files[file]) })
+      super(ENV.key?('QUORATE_TEST_IN_PLACE') ? in_own_order(selected) : in_order_of_batch(files))
     end
 
     private
+
+    def in_own_order(groups)
+      parts = groups.map { |group| FileGroups.new(QuorateRSpec.file_of(group), [group]) }
+      parts.select { |part| QuorateStep::BATCH.include?(part.file) }
+    end
+
+    def in_order_of_batch(files)
+      (QuorateStep::BATCH & files.keys).map { |file| FileGroups.new(file, files[file]) }
+    end
 
     # Lists the files, and returns the exit code.
     def list(files)
@@ -186,7 +194,7 @@ module QuorateRSpec
     end
   end
 
-  # The groups of one file, which RSpec counts and runs like a single group.
+  # Groups of one file, which RSpec counts and runs like a single group.
   FileGroups = Struct.new(:file, :groups) do
     def descendants
       groups.flat_map(&:descendants)
@@ -201,3 +209,8 @@ end
 # An RSpec that a test starts must not load this file.
 ENV['SPEC_OPTS'] = ENV.delete('QUORATE_TEST_SPEC_OPTS').yield_self { |options| options unless options.to_s.empty? }
 RSpec::Core::Runner.prepend(QuorateRSpec::Runner)
+# Setting the seed in the usual way would turn shuffling on. A seed of the command has been set already.
+ordering = RSpec.configuration.ordering_manager
+if QuorateStep::SEED && !ordering.instance_variable_get(:@seed_forced) && !ordering.seed_used?
+  ordering.instance_variable_set(:@seed, QuorateStep::SEED)
+end

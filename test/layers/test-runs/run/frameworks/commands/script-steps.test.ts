@@ -65,6 +65,11 @@ it.each<[string, Record<string, string>, boolean]>([
   ['./ci.sh', { 'ci.sh': '#!/bin/sh\nset -e\n. .venv/bin/activate\nexport A=b\nexec uv run pytest "$@"\n' }, true],
   ['./ci.sh', { 'ci.sh': '#!/bin/sh\npytest\necho done >>log\n' }, false],
   ['./ci.sh', { 'ci.sh': '#!/bin/sh\n./with-database pytest\n' }, false],
+  ['sh ci.sh', { 'ci.sh': 'echo-version\npytest\n' }, false],
+  ['make test', { Makefile: 'SHELL := ./with-database\ntest:\n\tpytest\n' }, false],
+  ['make test', { Makefile: 'SHELL := /usr/bin/env bash -eu -o pipefail\ntest:\n\tpytest\n' }, true],
+  ['npm test', { ...npm('jest'), '.npmrc': 'script-shell=./with-database' }, false],
+  ['npm test', { ...npm('jest'), '.npmrc': 'script-shell = "/bin/bash"' }, true],
   ['sh ci.sh', { 'ci.sh': 'trap cleanup EXIT\npytest\n' }, false],
 ])('%s with %j: %s', async (command, files, expected) => {
   const { path } = await projectFolder(files);

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { linesIn } from '../../../../../../layers/test-runs/run/frameworks/common/step-files.ts';
 import { readTap } from '../../../../../../layers/test-runs/run/frameworks/generic/read-tap.ts';
 import { projectFolder } from '../../../../../support/workloads/project-folder.ts';
 
@@ -95,7 +96,7 @@ test.each<[string, string[], string[], string | null]>([
   ],
 ])('reads %s', async (_, lines, cases, problem) => {
   const { path } = await projectFolder({ tap: `${lines.join('\n')}\n` });
-  const read = await readTap(join(path, 'tap'));
+  const read = await readTap(linesIn(join(path, 'tap')));
   const summary = read?.cases.map(({ status, name, message }) => `${status} ${name}${message ? `: ${message}` : ''}`);
   expect({ cases: summary, problem: read?.problem }).toEqual({ cases, problem });
 });

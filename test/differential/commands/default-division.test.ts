@@ -1,0 +1,67 @@
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { needs } from '../../support/needs/needs.ts';
+import { PYTHON } from '../../support/needs/tools-folder.ts';
+import { projectFolder } from '../../support/workloads/project-folder.ts';
+import { runUnasked } from './run-script.ts';
+
+const NAMES = Array.from('abcdefgh');
+const noteInNode = (name: string): string =>
+  `process.getBuiltinModule('fs').appendFileSync(process.env.SHARED + '/log', '${name}\\n')`;
+const FAILING_IN_NODE = NAMES.map((name) => `test('${name}', () => { ${noteInNode(name)}; throw new Error(); });`).join(
+  '\n',
+);
+const FAILING_IN_RUBY = NAMES.map((name) => `it('${name}') { system('echo ${name} >>$SHARED/log'); raise }`).join('\n');
+
+async function expectSameOrderInRetry(command: string, files: Readonly<Record<string, string>>): Promise<void> {
+  const { log, printed } = await runUnasked({ 'package.json': '{}', ...files }, command, ['--retries', '1']);
+  expect(log.slice(NAMES.length), printed).toEqual(log.slice(0, NAMES.length));
+  expect(log).toHaveLength(2 * NAMES.length);
+}
+
+test.for([
+  ['jest --randomize', ''],
+  ['vitest run --globals --sequence.shuffle', ''],
+  ['node --test --test-randomize', "const test = require('node:test');"],
+] as const)('a retry of `%s` keeps the order', needs('jest'), async ([command, first]) => {
+  await expectSameOrderInRetry(command, { 'a.test.js': `${first}\n${FAILING_IN_NODE}` });
+});
+
+test('a retry of RSpec keeps a random order', needs('rspec'), async () => {
+  await expectSameOrderInRetry('rspec --order rand', {
+    'spec/a_spec.rb': `RSpec.describe('a') do\n${FAILING_IN_RUBY}\nend`,
+  });
+});
+
+const PYTHON_TESTS = Object.fromEntries(
+  ['a', 'b'].map((name) => [
+    `test_${name}.py`,
+    `import os\ndef test(): print('${name}', file=open(os.environ['SHARED'] + '/log', 'a'))`,
+  ]),
+);
+
+test.for([
+  ['-n 0', [], 1],
+  ['-n 1', [], 1],
+  ['-n 1', ['--exclude', 'none'], 1],
+  ['-n 1', ['--workers', '2'], 2],
+] as const)('pytest %s with %j has %d batches', needs('pytest'), async ([args, flags, batches]) => {
+  const run = await runUnasked(PYTHON_TESTS, `${PYTHON} -m pytest ${args}`, ['--batch-size', '1', ...flags]);
+  expect(run.cases, run.printed).toEqual(['test_a#test passed', 'test_b#test passed']);
+  expect(run.report.batches).toHaveLength(batches);
+});
+
+test.for(['PYTHONPATH=', '-u PYTHONPATH'])('`env %s pytest` runs each test once', needs('pytest'), async (option) => {
+  const { log, printed } = await runUnasked(PYTHON_TESTS, `env ${option} ${PYTHON} -m pytest`);
+  expect(log.toSorted(), printed).toEqual(['a', 'b']);
+});
+
+test.for([
+  ['', 0],
+  ["throw new Error('own');", 1],
+] as const)('the quarantine of a subtest of Node excuses its parent, unless `%s`', async ([own, code]) => {
+  const known = join((await projectFolder({ known: 'a.test.js#p > x' })).path, 'known');
+  const tests = `require('node:test')('p', async (t) => { await t.test('x', () => { throw new Error(); }); ${own} });`;
+  const run = await runUnasked({ 'a.test.js': tests }, 'node --test', ['--quarantine', known]);
+  expect(run.code, run.printed).toBe(code);
+});
