@@ -1,6 +1,6 @@
 import type { BatchOutcome } from './batch-outcome.ts';
-import { failedPatterns, keepsFailing, type TaskMember } from './task.ts';
-import type { TestResult } from './test.ts';
+import type { TaskMember } from './task.ts';
+import type { Test, TestResult } from './test.ts';
 import { hasFailure, isWhollyQuarantined, judge, numberRepeated, type VerdictRules } from './verdicts.ts';
 
 /** Updates `evidence` of a unit's tests from the outcome of a batch. Call it before their results are recorded. */
@@ -47,15 +47,25 @@ function isQuarantineUnconfirmed({ test, runs, evidence }: TaskMember, rules: Ve
 }
 
 /**
- * Returns whether every attempt of a test has failed, and omitting the failed cases cannot change that. Each single
- * case may still look flaky, because different cases fail each time.
+ * Returns the tests whose cases look flaky, although no attempt has passed. That happens if two cases cannot both pass,
+ * as when they race for a port. Tests count together if they are in one file or class, and are retried together.
  */
-export function failsInDifferentCases(member: TaskMember, rules: VerdictRules): boolean {
-  const { test, runs, evidence } = member;
-  if (evidence === 'complete' || runs.length < 2 || !runs.every(hasFailure)) return false;
-  const mayPassWithoutThem = failedPatterns(member).length > 0 && !keepsFailing(member);
-  if (mayPassWithoutThem || isWhollyQuarantined(test, rules)) return false;
-  return judge(test, '', runs, rules).every(({ verdict }) => verdict !== 'quarantined');
+export function failingInTurns(members: readonly TaskMember[], rules: VerdictRules): readonly Test[] {
+  const retried = members.filter(
+    ({ test, runs }) => runs.length > 1 && runs.some(hasFailure) && !isWhollyQuarantined(test, rules),
+  );
+  const related = Map.groupBy(retried, ({ test }) => `${test.unit ?? test.id}\n${test.group}`);
+  return [...related.values()].flatMap((some) => {
+    const flaky = some.flatMap(({ test, runs }) =>
+      judge(test, '', runs, rules).flatMap((one) =>
+        one.verdict === 'flaky' && !rules.isQuarantined(test, one) ? one : [],
+      ),
+    );
+    const attempts = flaky.flatMap((one) => one.attempts);
+    const failedBatches = new Set(attempts.filter(({ status }) => status === 'failed').map(({ batch }) => batch));
+    const hasPassed = attempts.some(({ batch }) => !failedBatches.has(batch));
+    return hasPassed ? [] : some.map(({ test }) => test).filter(({ id }) => flaky.some(({ test }) => test === id));
+  });
 }
 
 /**

@@ -1,7 +1,7 @@
 import { assert } from '../base/errors.ts';
 import type { Outlook } from './batching.ts';
 import { Estimates } from './estimates.ts';
-import { failsInDifferentCases } from './hidden-failures.ts';
+import { failingInTurns } from './hidden-failures.ts';
 import type { Conclusion } from './report.ts';
 import type { Strategies } from './strategies.ts';
 import {
@@ -214,8 +214,7 @@ export class PoolQueue {
     if (hasFailed) task.failedOn.add(machine);
     if (hasFailed) task.failedIn.add(workerId);
     if (hasFailed && neighbours !== null && neighbours.length > 1) task.neighbours ??= neighbours;
-    const isFailing =
-      this.#isFailing(task) || task.members.some((member) => failsInDifferentCases(member, this.#options));
+    const isFailing = this.#isFailing(task) || failingInTurns(task.members, this.#options).length > 0;
     if (dropsUnneeded && isFailing === (passes === 'all')) task.queued = 0;
     if (task.queued + task.batched > 0) return;
     if (!isFailing || passes === 'all' || task.retries >= retries || this.#retriesLeft === 0)

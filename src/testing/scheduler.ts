@@ -1,7 +1,7 @@
 import { assert } from '../base/errors.ts';
 import { type BatchOutcome, resultsOf, withNoteOnNeighbours } from './batch-outcome.ts';
 import { DividedFailures } from './divided-failures.ts';
-import { failsInDifferentCases, noteEvidence, unconfirmedMembers } from './hidden-failures.ts';
+import { failingInTurns, noteEvidence, unconfirmedMembers } from './hidden-failures.ts';
 import { PoolQueue, type QueueOptions, type BatchSelection } from './pool-queue.ts';
 import type { BatchReport, CaseReport, Conclusion, Report } from './report.ts';
 import { DEFAULT_STRATEGIES, type Strategies } from './strategies.ts';
@@ -336,11 +336,10 @@ export class Scheduler {
     if (queue.open > 0 || queue.conclusions().includes('failed') || this.#errors.length > 0) return failures;
     queue.recheck();
     if (queue.open > 0 || queue.conclusions().includes('incomplete')) return failures;
-    const neverPassed = this.#failingInTurns(queue).map(
-      ({ test }) =>
-        `${test.id} has failed in each attempt, although in different cases; repair them, or raise --retries`,
-    );
-    if (neverPassed.length > 0) failures.push(this.#recordError(index, worker.pool, neverPassed.join('\n')));
+    const neverPassed = failingInTurns(queue.members, this.#options).map(({ id }) => id);
+    const cause = `${neverPassed.join(', ')} ${neverPassed.length === 1 ? 'has' : 'have'} failed in each attempt, although in different cases`;
+    if (neverPassed.length > 0)
+      failures.push(this.#recordError(index, worker.pool, `${cause}; repair them, or raise --retries`));
     return failures;
   }
 
@@ -419,12 +418,8 @@ export class Scheduler {
   #conclusionOfTests(): Conclusion {
     const all = new Set(this.#pools.values().flatMap((queue) => queue.conclusions()));
     if (all.has('failed') || this.#outsideOfTests().some(({ verdict }) => verdict === 'failed')) return 'failed';
-    const lacksPass = this.#pools.values().some((queue) => this.#failingInTurns(queue).length > 0);
+    const lacksPass = this.#pools.values().some(({ members }) => failingInTurns(members, this.#options).length > 0);
     return all.has('incomplete') || lacksPass ? 'incomplete' : 'passed';
-  }
-
-  #failingInTurns({ members }: PoolQueue): readonly TaskMember[] {
-    return members.filter((member) => failsInDifferentCases(member, this.#options));
   }
 
   /** Requeues and returns the tasks that are not meant for this worker's device, but may suit another device. */

@@ -73,7 +73,8 @@ export function judge(
 function ownerOf({ suite, name, origin, outside }: CaseResult, test: Test): Test {
   if (origin !== undefined) return { id: origin, group: origin, suite, name: null };
   // A failure of a whole suite, such as a package that does not compile, is not that of the test that reports it.
-  return outside && name === test.suite && test.name !== null ? { ...test, id: name, name: null } : test;
+  const isOfSuite = outside && name === test.suite && test.name !== null && test.name !== name;
+  return isOfSuite ? { ...test, id: name, name: null } : test;
 }
 
 /**

@@ -280,6 +280,7 @@ async function execute(
   let earlierTry = earlierTryOf(run, wanted, site);
   const remarks = new Remarks();
   let isEmptyAsConfigured = false;
+  let hasFilterMissed = false;
   const returned = new ReturnedFiles({
     root: run.location.root,
     results: run.targets.folder,
@@ -301,6 +302,7 @@ async function execute(
     onAllFiltered() {
       // Only the Marathonfile's filters may leave a run empty, because a mistake in `--filter` must not pass.
       isEmptyAsConfigured = settings.marathonFilters !== undefined && settings.patterns === undefined;
+      hasFilterMissed = (settings.patterns?.filter.length ?? 0) > 0;
       if (isEmptyAsConfigured) notify(['no test has run, because the filters of the Marathonfile leave none']);
     },
   };
@@ -331,8 +333,8 @@ async function execute(
     ...report,
     ...(remarks.all().length > 0 && { remarks: remarks.all() }),
   };
-  const allowsEmpty =
-    settings.allowEmpty === true || isEmptyAsConfigured || frameworks.every((one) => one.configured?.().allowsEmpty);
+  const passesEmptyAlone = !hasFilterMissed && frameworks.every((one) => one.configured?.().allowsEmpty);
+  const allowsEmpty = settings.allowEmpty === true || isEmptyAsConfigured || passesEmptyAlone;
   return { results, isBaseline, allowsEmpty, earlierTry };
 }
 

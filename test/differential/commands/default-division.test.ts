@@ -65,3 +65,44 @@ test.for([
   const run = await runUnasked({ 'a.test.js': tests }, 'node --test', ['--quarantine', known]);
   expect(run.code, run.printed).toBe(code);
 });
+
+test('a file whose tests fail in turns fails the run', async () => {
+  const tests = `const test = require('node:test'), assert = require('node:assert');
+${noteInNode('ran')};
+const isOdd = require('node:fs').statSync(process.env.SHARED + '/log').size % 8 !== 0;
+test('a', () => assert(isOdd));
+test('b', () => assert(!isOdd));`;
+  const run = await runUnasked({ 'a.test.js': tests }, 'node --test');
+  expect(run.code, run.printed).toBe(1);
+  expect(run.printed).toContain('has failed in each attempt');
+});
+
+const GO_TESTS = {
+  'go.mod': 'module m',
+  'm_test.go': 'package m\nimport "testing"\nfunc TestA(t *testing.T) {}\nfunc TestB(t *testing.T) {}',
+};
+
+test.for([
+  [['--filter', 'TestC'], 5],
+  [['--filter', 'TestC', '--allow-empty'], 0],
+  [['--exclude', 'Test'], 0],
+] as const)('Go with %j exits with %d', needs('go'), async ([flags, code]) => {
+  const run = await runUnasked(GO_TESTS, 'go test ./...', flags);
+  expect(run.code, run.printed).toBe(code);
+});
+
+test.for(['go test -p 1 -json ./...', 'make test'])(
+  '`%s` counts serial tests',
+  needs('go', 'make'),
+  async (command) => {
+    const run = await runUnasked({ ...GO_TESTS, Makefile: 'test:\n\tgo test -p 1 ./...\n' }, command);
+    expect(run.cases, run.printed).toEqual(['m#TestA passed', 'm#TestB passed']);
+  },
+);
+
+test('the quarantine excuses the crash of a test that is named like its file', needs('pytest'), async () => {
+  const known = join((await projectFolder({ known: 'test_a.py::test_a' })).path, 'known');
+  const files = { 'test_a.py': 'import os\ndef test_a(): os._exit(1)' };
+  const run = await runUnasked(files, `${PYTHON} -m pytest`, ['--quarantine', known, '--retries', '0']);
+  expect(run.code, run.printed).toBe(0);
+});

@@ -56,6 +56,29 @@ function play(
   return { log: log.join(' '), cases, verdicts, unconfirmed, conclusion: scheduler.conclusion() };
 }
 
+describe('tests of one unit that fail in turns', () => {
+  const tests = testsOf('ab').map((test) => ({ ...test, unit: 'file' }));
+  const inTurns = (ids: string, batch: number): BatchOutcome => exited(ids, batch % 2 === 0 ? 'a' : 'b');
+
+  it('fail the run if no attempt passes', () => {
+    const { log, conclusion, cases } = play('', { tests, retries: 2 }, inTurns);
+    expect({ log, conclusion }).toEqual({ log: '0ab 1ab 0ab', conclusion: 'failed' });
+    expect(cases.at(-1)?.attempts[0]?.message).toContain('a, b have failed in each attempt');
+  });
+
+  it('are flaky once an attempt passes', () => {
+    const run = play('', { tests, retries: 2 }, (ids, batch) => (batch < 2 ? inTurns(ids, batch) : exited(ids)));
+    expect(run).toMatchObject({ verdicts: 'flaky flaky', conclusion: 'passed' });
+  });
+
+  it('are flaky if one is quarantined, or if they are in different files', () => {
+    const isQuarantined: SchedulerOptions['isQuarantined'] = ({ id }) => id === 'b';
+    expect(play('', { tests, retries: 2, isQuarantined }, inTurns).conclusion).toBe('passed');
+    const apart = tests.map((test) => ({ ...test, group: test.id }));
+    expect(play('', { tests: apart, retries: 2 }, inTurns).conclusion).toBe('passed');
+  });
+});
+
 describe('a test without a result of its own', () => {
   const failing = (ids: string, flag: 'isUncompleted' | 'needsSuite'): BatchOutcome => ({
     end: 'exited',

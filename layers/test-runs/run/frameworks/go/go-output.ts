@@ -104,15 +104,19 @@ class PackageRun {
 }
 
 /**
- * Reads what `go test` prints for people. Without `-v` it names only the failed tests, so such a case is marked as one
- * that a passing retry lacks.
+ * Reads what `go test` prints by itself. Without `-v` or `-json` it names only the failed tests, so such a case is marked
+ * as one that a passing retry lacks.
  */
 export async function readGoText(lines: AsyncIterable<string>): Promise<readonly CaseResult[]> {
   const cases: CaseResult[] = [];
   const open = new Map<string, { status?: CaseResult['status']; ms: number; output: string }>();
   let current = { output: '' };
   let isVerbose = false;
+  const printed = new Map<string, { output: string }>();
   for await (const line of lines) {
+    const event = line.startsWith('{"Time"') ? EVENT.safeParse(parseJsonOrNull(line)).data : undefined;
+    if (event?.Test) cases.push(...casesOfEvent(event, printed));
+    if (event !== undefined) continue;
     const [, action = '', name, seconds] = FRAME.exec(line) ?? [];
     isVerbose ||= action === 'RUN';
     const end = seconds && { status: ENDS[action.toLowerCase()], ms: Math.round(Number(seconds) * 1000) || 0 };
@@ -127,6 +131,22 @@ export async function readGoText(lines: AsyncIterable<string>): Promise<readonly
     }
   }
   return cases.map((one) => ({ ...one, ...explainCase(one) }));
+}
+
+/**
+ * Returns the case that an event of a test ends, if it ends one.
+ * @param printed what the running tests have printed so far
+ */
+function casesOfEvent(event: z.infer<typeof EVENT>, printed: Map<string, { output: string }>): readonly CaseResult[] {
+  const key = `${event.Package} ${event.Test}`;
+  const own = printed.getOrInsert(key, { output: '' });
+  const status = ENDS[event.Action];
+  if (status === undefined) {
+    if (event.Output !== '' && !FRAME.test(event.Output)) appendLine(own, event.Output.trimEnd());
+    return [];
+  }
+  printed.delete(key);
+  return [{ suite: event.Package, name: event.Test, status, ms: Math.round(event.Elapsed * 1000), ...own }];
 }
 
 /** Returns the details of a case that has failed or was skipped. */

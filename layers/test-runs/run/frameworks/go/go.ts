@@ -54,7 +54,8 @@ export async function detectGo(request: FrameworkRequest): Promise<Framework | n
   };
   expectDivisible(go, observer);
   const isSerial = go.flags.get('p') === '1';
-  if (isSerial && !needsList) throw new NotDivided('-p 1 asks for one package at a time', observer);
+  // In a script, the packages stay one unit instead, because a Go that runs by itself does not name its passed tests.
+  if (isSerial && !needsList && !isFollowed) throw new NotDivided('-p 1 asks for one package at a time', observer);
   const selection = new GoSelection(go.flags.get('run'), go.flags.get('skip'));
   const updates =
     args.some((word) => UPDATE_FLAG.test(word)) ||
