@@ -1,6 +1,6 @@
 import type { BatchOutcome } from './batch-outcome.ts';
 import type { TaskMember } from './task.ts';
-import type { Test, TestResult } from './test.ts';
+import { type CaseResult, qualifiedName, type Test, type TestResult } from './test.ts';
 import { hasFailure, isWhollyQuarantined, judge, numberRepeated, type VerdictRules } from './verdicts.ts';
 
 /** Updates `evidence` of a unit's tests from the outcome of a batch. Call it before their results are recorded. */
@@ -48,7 +48,7 @@ function isQuarantineUnconfirmed({ test, runs, evidence }: TaskMember, rules: Ve
 
 /**
  * Returns the tests whose cases look flaky, although no attempt has passed. That happens if two cases cannot both pass,
- * as when they race for a port. Tests count together if they are in one file or class, and are retried together.
+ * as when they race for a port. Tests count together if they have the same unit and group.
  */
 export function failingInTurns(members: readonly TaskMember[], rules: VerdictRules): readonly Test[] {
   const retried = members.filter(
@@ -56,16 +56,28 @@ export function failingInTurns(members: readonly TaskMember[], rules: VerdictRul
   );
   const related = Map.groupBy(retried, ({ test }) => `${test.unit ?? test.id}\n${test.group}`);
   return [...related.values()].flatMap((some) => {
-    const flaky = some.flatMap(({ test, runs }) =>
-      judge(test, '', runs, rules).flatMap((one) =>
-        one.verdict === 'flaky' && !rules.isQuarantined(test, one) ? one : [],
-      ),
-    );
-    const attempts = flaky.flatMap((one) => one.attempts);
-    const failedBatches = new Set(attempts.filter(({ status }) => status === 'failed').map(({ batch }) => batch));
-    const hasPassed = attempts.some(({ batch }) => !failedBatches.has(batch));
-    return hasPassed ? [] : some.map(({ test }) => test).filter(({ id }) => flaky.some(({ test }) => test === id));
+    const failures = some.map((member) => ({ test: member.test, ...flakyFailuresOf(member, rules) }));
+    const failedBatches = new Set(failures.flatMap(({ failed }) => failed));
+    const hasPassed = failures.some(({ passed }) => passed.some((batch) => !failedBatches.has(batch)));
+    return hasPassed ? [] : failures.flatMap(({ test, failed }) => (failed.length > 0 ? test : []));
   });
+}
+
+/** Returns the batches in which the flaky cases of a test have passed, and those in which one has not, and is not quarantined. */
+function flakyFailuresOf(
+  { test, runs }: TaskMember,
+  rules: VerdictRules,
+): Readonly<Record<'passed' | 'failed', number[]>> {
+  const flaky = judge(test, '', runs, rules).filter(({ verdict }) => verdict === 'flaky');
+  const names = new Set(flaky.map(qualifiedName));
+  const counts = (one: CaseResult): boolean =>
+    one.status !== 'passed' && names.has(qualifiedName(one)) && !rules.isQuarantined(test, one);
+  return {
+    passed: flaky.flatMap(({ attempts }) =>
+      attempts.flatMap(({ status, batch }) => (status === 'passed' ? batch : [])),
+    ),
+    failed: runs.filter(({ cases }) => numberRepeated(cases).some(counts)).map(({ batch }) => batch),
+  };
 }
 
 /**

@@ -1,3 +1,4 @@
+import { shorten } from '../base/text.ts';
 import { assert } from '../base/errors.ts';
 import { type BatchOutcome, resultsOf, withNoteOnNeighbours } from './batch-outcome.ts';
 import { DividedFailures } from './divided-failures.ts';
@@ -337,7 +338,7 @@ export class Scheduler {
     queue.recheck();
     if (queue.open > 0 || queue.conclusions().includes('incomplete')) return failures;
     const neverPassed = failingInTurns(queue.members, this.#options).map(({ id }) => id);
-    const cause = `${neverPassed.join(', ')} ${neverPassed.length === 1 ? 'has' : 'have'} failed in each attempt, although in different cases`;
+    const cause = `${shorten(neverPassed.join(', '))} ${neverPassed.length === 1 ? 'has' : 'have'} failed in each attempt, although in different cases`;
     if (neverPassed.length > 0)
       failures.push(this.#recordError(index, worker.pool, `${cause}; repair them, or raise --retries`));
     return failures;

@@ -101,15 +101,15 @@ export function failedPatterns({ runs }: TaskMember): readonly string[] {
 }
 
 /**
- * Returns the tests that can run without the failure of a task's last run: those that passed there, and those whose
- * failed cases can be omitted. Returns none if that run did not fail.
+ * Returns the tests that can run without the failure of a task's last run: those that passed there or were not
+ * reached, and those whose failed cases can be omitted. Returns none if that run did not fail.
  */
 export function membersForRecheck({ members, runs }: Task): readonly TaskMember[] {
-  const hasPassed = (run: RecordedRun): boolean =>
-    !hasFailure(run) && run.cases.some(({ status }) => status === 'passed');
+  const mayPass = (run: RecordedRun): boolean =>
+    run.mayBeUnreached === true || (!hasFailure(run) && run.cases.some(({ status }) => status === 'passed'));
   if (!runs.at(-1)?.hasFailed) return [];
   return members.filter(
-    (member) => member.runs.slice(-1).some(hasPassed) || (failedPatterns(member).length > 0 && !keepsFailing(member)),
+    (member) => member.runs.slice(-1).some(mayPass) || (failedPatterns(member).length > 0 && !keepsFailing(member)),
   );
 }
 

@@ -89,6 +89,8 @@ export interface TestResult {
   readonly isUncompleted?: true;
   /** The name of the test has selected nothing. The result counts only if the test ran with `runsWithSuite`. */
   readonly needsSuite?: true;
+  /** The test has no cases, perhaps because its build has stopped before it. It runs again if that stop is excused. */
+  readonly mayBeUnreached?: true;
   /** @deprecated The scheduler does not use it. */
   readonly part?: string;
   /** Overrides `mayHideError` of the batch for this test's process, if the batch has several processes. */

@@ -6,9 +6,15 @@ import { projectFolder } from '../support/workloads/project-folder.ts';
 import type { TWO_PARTS } from './java-suites.ts';
 
 /** Tests that a build goes on after its failed tests only if all of them are quarantined. */
-export function continuesOnlyWhenExcused({ files, command, env }: (typeof TWO_PARTS)['maven' | 'gradle']): void {
+export function continuesOnlyWhenExcused({
+  files,
+  command,
+  env,
+  folder,
+}: (typeof TWO_PARTS)['maven' | 'gradle']): void {
   it.for([
     ['p.ATest#known*', false],
+    [folder, true],
     ['p.ATest#known*\n*#other*', true],
   ] as const)('with the quarantine %j, going on is %s', { timeout: 300_000 }, async ([known, goesOn]) => {
     const [project, shared] = await Promise.all([projectFolder(files), projectFolder({ known })]);

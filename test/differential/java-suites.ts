@@ -102,7 +102,7 @@ const TWO_FAILURES = classOf(
   '@Test void known() { throw new Error(); } @Test void other() { throw new Error(); }',
 );
 
-/** Builds whose tests fail, and whose second part writes the file `later`. */
+/** Builds whose tests fail, and whose second part writes the file `later`. `folder` has the failed tests. */
 export const TWO_PARTS = {
   maven: {
     files: {
@@ -123,6 +123,7 @@ export const TWO_PARTS = {
     },
     command: [...MAVEN, 'test'],
     env,
+    folder: 'b',
   },
   gradle: {
     files: {
@@ -131,6 +132,7 @@ export const TWO_PARTS = {
     },
     command: ['gradle', '--no-daemon', 'test'],
     env,
+    folder: '.',
   },
 };
 

@@ -618,6 +618,31 @@ fs.appendFileSync(pids, child.pid + '\\n');`;
   });
 });
 
+test('a server that tests leave can print after them', needs('mocha'), async () => {
+  const server = `until [ -e go ]; do sleep 0.1; done; echo a; sleep 0.2; echo b; : >printed`;
+  const files = {
+    'test/a.js': `it('a', () => require('node:child_process').spawn('sh', ['-c', '${server}'], { stdio: 'inherit' }).unref());`,
+  };
+  await expectAsAlone(files, 'mocha && : >go && until [ -e printed ]; do sleep 0.1; done');
+});
+
+test('a listing leaves no process to a framework that then runs whole', needs('rspec'), async () => {
+  const spec = `Process.detach(spawn('flock', ENV['SHARED'] + '/lock', 'sleep', '5', out: '/dev/null', err: '/dev/null')) if system('flock', '-n', ENV['SHARED'] + '/lock', 'true', exception: true)
+sleep 0.05 while system('flock', '-n', ENV['SHARED'] + '/lock', 'true')
+RSpec.describe('a') { it {} }`;
+  await expectAsAlone({ 'spec/a_spec.rb': spec }, 'rspec --profile');
+});
+
+test('a later step is not retried if its framework has passed after a failed listing', needs('pytest'), async () => {
+  const files = {
+    'conftest.py':
+      "import os\nassert os.path.exists(os.environ['SHARED'] + '/tried') or os.mkdir(os.environ['SHARED'] + '/tried')",
+    'test_a.py': 'def test_a(): pass',
+    run: `${PYTEST} && echo published >>${LOG} && false`,
+  };
+  expect(await runScript(files, 'sh run')).toMatchObject({ code: 1, log: ['published'] });
+});
+
 test('RSpec keeps its order across files', needs('rspec'), async () => {
   const group = (name: string): string => `RSpec.describe('${name}') { it { system('echo ${name} >>${LOG}') } }`;
   const files = {

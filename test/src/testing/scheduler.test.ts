@@ -66,6 +66,14 @@ describe('tests of one unit that fail in turns', () => {
     expect(cases.at(-1)?.attempts[0]?.message).toContain('a, b have failed in each attempt');
   });
 
+  it('fail the run if the only other attempt skips them', () => {
+    const results = new Map(tests.map(({ id }) => [id, { ms: 1, cases: [one(id, 'skipped')] }]));
+    const run = play('', { tests, retries: 2 }, (ids, batch) =>
+      batch < 2 ? inTurns(ids, batch) : { end: 'exited', results },
+    );
+    expect(run.conclusion).toBe('failed');
+  });
+
   it('are flaky once an attempt passes', () => {
     const run = play('', { tests, retries: 2 }, (ids, batch) => (batch < 2 ? inTurns(ids, batch) : exited(ids)));
     expect(run).toMatchObject({ verdicts: 'flaky flaky', conclusion: 'passed' });
@@ -77,6 +85,19 @@ describe('tests of one unit that fail in turns', () => {
     const apart = tests.map((test) => ({ ...test, group: test.id }));
     expect(play('', { tests: apart, retries: 2 }, inTurns).conclusion).toBe('passed');
   });
+});
+
+it('runs the tests of a unit that a quarantined failure has kept from running', () => {
+  const tests = testsOf('ab').map((test) => ({ ...test, unit: 'build' }));
+  const stopped: BatchOutcome = {
+    end: 'exited',
+    hasFailed: true,
+    mayHideError: true,
+    results: new Map([...exited('a', 'a').results, ['b', { ms: 0, cases: [], mayBeUnreached: true }]]),
+  };
+  const options = { tests, retries: 0, isQuarantined: ({ id }: { id: string }) => id === 'a' };
+  const run = play('', options, (ids, batch) => (batch === 0 ? stopped : exited(ids, 'b')));
+  expect(run).toMatchObject({ verdicts: 'quarantined failed', conclusion: 'failed' });
 });
 
 describe('a test without a result of its own', () => {

@@ -20,7 +20,6 @@ quorate_add_shims() {
     cp "$QUORATE_TEST_IN/shim.sh" . || exit
     chmod +x shim.sh || exit
     /bin/sh "$QUORATE_TEST_IN/context.sh" >context
-    /bin/sh "$QUORATE_TEST_IN/inherited.sh" self >inherited
     shift
     for _name; do
       if command -v "$_name" >"programs/$_name"; then ln shim.sh "bin/$_name" || exit; fi
@@ -45,24 +44,21 @@ quorate_print_activity() {
   done <"$1/$2/callers" 2>/dev/null
 }
 
-# `quorate_stop_left_processes STARTS ID` kills the processes that the last `quorate_run_in_place` of a start has left.
+# `quorate_stop_left_processes STARTS ID` kills the processes that the steps in the place of a start have left.
 quorate_stop_left_processes() {
-  { read -r _group <"$_work/$1/$2/group" && rm "$_work/$1/$2/group" && kill -KILL "-$_group"; } 2>/dev/null
+  for _file in "$1/$2"/group-*; do rm "$_file" && kill -KILL "-${_file##*-}"; done 2>/dev/null
 }
 
 # `quorate_run_in_place STARTS ID FILE` runs a file of the step in a process group of its own, so that the processes
-# that it leaves live as long as the script. A guard in that group kills it at once if the step is stopped. Without
-# `setsid`, these processes end with the step.
-# shellcheck disable=SC2016 # The inner shell expands the variables.
+# that it leaves live as long as the script. Without `setsid`, they end with the step.
 quorate_run_in_place() {
-  _run='_work=$1 && . "$QUORATE_TEST_IN/$2"'
-  command -v setsid >/dev/null || exec /bin/sh -c "$_run" sh "$_work" "$3"
+  set -- "$QUORATE_TEST_IN/in-place.sh" "$_work" "$QUORATE_TEST_IN/$3" "$_work/$1/$2" "$_work/$1/running"
+  command -v setsid >/dev/null || exec /bin/sh "$1" "$2" "$3" "$4"
   mkfifo "$QUORATE_TEST_IN/ended" || exit
   # A FIFO that is open for writing can be opened for reading without a wait.
-  exec 5<>"$QUORATE_TEST_IN/ended" 6<"$QUORATE_TEST_IN/ended" 7<>"$_work/$1/running" 8<"$_work/$1/running" 7>&-
-  _guard='cd / && trap "" TERM && read -r _ <&6 && read -r _ <&8; rm -f "$3"; kill -KILL 0'
-  setsid /bin/sh -c "echo \$\$ >\"\$3\"; ( ($_guard) >/dev/null 2>&1 & ); exec 6<&- 8<&-; $_run" \
-    sh "$_work" "$3" "$_work/$1/$2/group" 5>&-
+  exec 5<>"$QUORATE_TEST_IN/ended" 7<>"$5"
+  exec 6<"$QUORATE_TEST_IN/ended" 8<"$5" 7>&-
+  setsid /bin/sh "$1" "$2" "$3" "$4" own-group 5>&-
   _code=$?
   echo >&5
   exit $_code

@@ -16,7 +16,6 @@ const FUNCTIONS = shellCode(readFileSync(new URL('./hooks.sh', import.meta.url),
 const FILES = {
   'ask.sh': readFileSync(new URL('../frameworks/plugins/ask.sh', import.meta.url), 'utf8'),
   'context.sh': readFileSync(new URL('../frameworks/plugins/context.sh', import.meta.url), 'utf8'),
-  'inherited.sh': readFileSync(new URL('../frameworks/plugins/inherited.sh', import.meta.url), 'utf8'),
   'shim.sh': readFileSync(new URL('../frameworks/plugins/shim.sh', import.meta.url), 'utf8'),
   'script-start.cjs': readFileSync(new URL('../frameworks/plugins/script-start.cjs', import.meta.url), 'utf8'),
   'quorate_start.py': readFileSync(new URL('../frameworks/plugins/python/quorate_start.py', import.meta.url), 'utf8'),
@@ -32,7 +31,8 @@ const SHIMS = [
 /** The exit code of ask.sh if the framework should run its tests itself. */
 const RUN = 200;
 
-const IN_PLACE_FILE = 'in-place.sh';
+const IN_PLACE = readFileSync(new URL('../frameworks/plugins/in-place.sh', import.meta.url), 'utf8');
+const STEP_FILE = 'step.sh';
 
 /** What an intercepted process does: it runs its tests itself, or ends with this exit code. */
 export type StartAnswer = 'run' | number;
@@ -69,11 +69,13 @@ export function answering(starts: string, id: string, answer: StartAnswer): stri
 
 /** Returns a step that runs another in the place of a start, so that later steps find the processes that it leaves. */
 export function inPlaceOf(step: TestStep, starts: string, id: string): TestStep {
-  const start = `${starts} ${quote(id)}`;
-  // Tests that run again must not find the servers of their earlier run.
-  const stop = step.writesReports ? '' : `quorate_stop_left_processes ${start}`;
-  const files = { ...step.files, [IN_PLACE_FILE]: step.script };
-  return { ...step, script: `${stop}\nquorate_run_in_place ${start} ${IN_PLACE_FILE}`, files };
+  const files = { ...step.files, [STEP_FILE]: step.script, 'in-place.sh': IN_PLACE };
+  return { ...step, script: `quorate_run_in_place ${starts} ${quote(id)} ${STEP_FILE}`, files };
+}
+
+/** Returns a script that kills the processes that the steps of `inPlaceOf` have left. */
+export function stoppingLeftProcesses(starts: string, id: string): string {
+  return `${FUNCTIONS}\nquorate_stop_left_processes ${starts} ${quote(id)}`;
 }
 
 /**

@@ -15,6 +15,7 @@ import {
   inPlaceOf,
   printingActivity,
   printingRequests,
+  stoppingLeftProcesses,
   withHooks,
 } from './hooks.ts';
 import { readStarts, type FrameworkStart } from './start.ts';
@@ -148,6 +149,8 @@ export class InterceptedScript {
     };
     const readActivity = (): Promise<Buffer> =>
       this.#copy.runScript(printingActivity(this.#starts, start.id)).catch(failScriptIfLost);
+    const stopLeftProcesses = (): Promise<Buffer> =>
+      this.#copy.runScript(stoppingLeftProcesses(this.#starts, start.id)).catch(failScriptIfLost);
     const activity = await readActivity();
     const location = { folder: start.folder ?? '.', scope };
     const branch = await this.#copy.branch(location, signal).catch(failScriptIfLost);
@@ -171,6 +174,8 @@ export class InterceptedScript {
         return ran;
       },
       async reset(stop) {
+        // Tests that run again must not find the servers of their earlier run.
+        if (isInPlace) await stopLeftProcesses();
         // Nothing shows which changes are those of the tests, and undoing the others could hide a failure.
         const isAlone = !start.hasNeighbours && activity.equals(await readActivity());
         const uploaded = copy.startingFiles;

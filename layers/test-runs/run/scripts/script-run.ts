@@ -183,7 +183,7 @@ export class ScriptRun implements AsyncDisposable {
     // worker, whose keys differ if an argument contains the time.
     if (ran.exitCode === 0) for (const key of this.#divided.keys()) if (!reached.has(key)) this.#divided.delete(key);
     if (this.divided.length === 0) {
-      if (ran.exitCode !== null) await this.#noteWhole(ran.exitCode);
+      if (ran.exitCode !== null) await this.#noteWhole(ran);
       return this.#state === 'dividing' ? ran : await this.#asWhole(ran);
     }
     const ending = await this.#endingOf(ran);
@@ -251,7 +251,8 @@ export class ScriptRun implements AsyncDisposable {
     return results.get(script.id)?.cases.filter(({ name }) => name !== script.id) ?? [];
   }
 
-  async #noteWhole(exitCode: number): Promise<void> {
+  async #noteWhole(ran: FinishedStep): Promise<void> {
+    const { exitCode } = ran;
     const decisions = await Promise.all(this.#decisions.values());
     const refusals = decisions.flatMap(({ notDivided }) => notDivided ?? []);
     const reason = exitCode === 0 ? NO_FRAMEWORK : 'it has failed before starting any known framework';
@@ -259,7 +260,9 @@ export class ScriptRun implements AsyncDisposable {
     this.#hasRefusals = refusals.length > 0;
     this.#hasNoTests = refusals.length > 0 && refusals.every((notDivided) => notDivided instanceof NoTests);
     const failedListing = refusals.some((one) => one instanceof ListingFailed);
-    if (exitCode !== 0 && failedListing && this.#mayUseOtherWorker()) {
+    const cases = await this.#undividedCases(ran);
+    const hasFailedTests = exitCode !== 0 && (cases.length === 0 || cases.some(isFailed));
+    if (failedListing && hasFailedTests && this.#mayUseOtherWorker()) {
       // The next attempt lists the tests again, so that filters and the quarantine apply if it gets a healthy worker.
       this.#mayHaveBrokenWorker = true;
       this.#decisions.clear();
@@ -312,8 +315,6 @@ export class ScriptRun implements AsyncDisposable {
       const framework = await script.detect({ command: start.command, folder, env: start.env, runsAll });
       if (framework === null) return { answer: 'run' };
       this.#expectInterceptable(start);
-      if (runsAll && start.hasExtras)
-        throw new NotDivided('the script gives it file descriptors, functions or unusual variables');
       const isLast = this.#nameOf(start) === `\`${script.lastStart}\``;
       const { kind: placement, reason } = this.#placementOf(start, isLast ? undefined : framework.ownBuildFolder);
       if (reason !== null) this.#notify(`${this.#nameOf(start)} is not divided, because ${reason}`);

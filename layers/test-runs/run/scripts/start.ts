@@ -5,8 +5,8 @@ import { PROJECT } from '../project/project-files.ts';
 /** The placeholders in the command of a start for the paths that differ between workers. */
 const WORK_FOLDER = '/quorate-work-folder';
 const INTERPRETERS = '/quorate-interpreters';
-/** The number of fields before the words of a request: the number of those words, and nine further fields. */
-const HEADER_FIELDS = 10;
+/** The number of fields before the words of a request: the number of those words, and eight further fields. */
+const HEADER_FIELDS = 9;
 /** A program that a package has installed, and that its interpreter gets as the first argument. */
 const INSTALLED_TOOL = /\/\.?bin\/[^/]+$|\/node_modules\/.+$/;
 
@@ -46,8 +46,6 @@ export interface FrameworkStart {
   readonly wrapper: string | null;
   /** Whether other processes, such as a server or a parallel step, may change the project during the tests. */
   readonly hasNeighbours: boolean;
-  /** Whether the script has given the process descriptors, functions or variables that the steps of its tests lack. */
-  readonly hasExtras: boolean;
   /** Replaces the placeholders in a text that contains words of `command` with the paths of this worker. */
   onWorker(text: string): string;
   /** Returns the value of a variable with a placeholder for the work folder, so that workers can be compared. */
@@ -81,7 +79,7 @@ export async function* readStarts(
 }
 
 function startOf(fields: readonly string[], work: string): Omit<FrameworkStart, 'key'> {
-  const [, id = '', cwd = '', output, input, engine, wrapper, company, extras, variables = '', ...words] = fields;
+  const [, id = '', cwd = '', output, input, engine, wrapper, company, variables = '', ...words] = fields;
   const [name = '', program = '', ...args] = words;
   const path = posix.relative(posix.join(work, PROJECT), cwd) || '.';
   // `onWorker` inserts the paths into text that is already quoted, so they must have no quotes or backslashes.
@@ -102,7 +100,6 @@ function startOf(fields: readonly string[], work: string): Omit<FrameworkStart, 
     engine: engine || null,
     wrapper: wrapper || null,
     hasNeighbours: company === 'neighbours' || Boolean(engine),
-    hasExtras: extras === 'inherited',
     onWorker: (text) => text.split(`${INTERPRETERS}/${name}`).join(program).split(WORK_FOLDER).join(work),
     variable: (key) => env[key]?.replaceAll(work, WORK_FOLDER),
   };

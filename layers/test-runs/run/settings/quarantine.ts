@@ -25,8 +25,8 @@ export interface Quarantine extends Pick<VerdictRules, 'isQuarantined'> {
 export async function readQuarantine(file: string): Promise<Quarantine> {
   const entries = await readNames(file, COMMENT);
   const isListed = matcherOf(entries);
-  // In Go and Node, a failed subtest fails its parents too, so the parents of a listed subtest are also quarantined. Their other
-  // subtests are cases of their own, and still count.
+  // In Go and Node, a failed subtest fails its parents too, so the parents of a listed subtest are also quarantined.
+  // Their other subtests are cases of their own, and still count.
   const isParentOfListed = matcherOf(entries.flatMap(parentsOf));
   const isParentInNode = matcherOf(entries.flatMap(parentsInNode));
   const isQuarantined: Quarantine['isQuarantined'] = (test, one) => {

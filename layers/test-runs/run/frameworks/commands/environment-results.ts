@@ -1,3 +1,4 @@
+import { Readable } from 'node:stream';
 import { stripVTControlCharacters } from 'node:util';
 import { LIMITS } from '../../../../../src/base/limits.ts';
 import type { BatchResults, CaseResult, Test, TestResult } from '../../../../../src/testing/test.ts';
@@ -5,6 +6,9 @@ import type { TestStepResult } from '../common/framework.ts';
 import { readResults } from '../common/plugin-events.ts';
 import { readStepLines } from '../common/step-files.ts';
 import { durationOf, resultOfCommand, withPrintedCases } from './whole-command.ts';
+
+/** How many of the last lines of an environment are sure to be read. Those before them may be dropped. */
+const KEPT_LINES = 100_000;
 
 /** How tox or nox says that an environment has ended. */
 export interface EnvironmentEnd {
@@ -24,8 +28,7 @@ export interface EnvironmentLog {
 
 /** What the output shows about one environment. */
 interface Section {
-  /** The last characters that it has printed. */
-  output: string;
+  readonly lines: string[];
   end?: EnvironmentEnd;
 }
 
@@ -42,23 +45,25 @@ export async function readEnvironments(
   const observed = (await readResults(tests, step)).results;
   const ms = (await durationOf(step)) / tests.length;
   const results = new Map<string, TestResult>();
+  const running = tests.findLast(({ id }) => sections.has(id) && sections.get(id)?.end === undefined);
   for (const test of tests) {
-    const end = endOf(sections.get(test.id), sections.size > 0, step);
+    const { lines = [], end: stated } = sections.get(test.id) ?? {};
+    // A session can end the whole process, and a setting of the tool can keep it from naming any environment.
+    const endsWithProcess = test === running || sections.size === 0;
+    const end = endsWithProcess ? endOfProcess(step) : stated;
     if (end === undefined) continue;
-    const lines = (): AsyncIterable<string> => linesOf(test, log, tests, step);
-    const cases = await withPrintedCases(test, observed.get(test.id)?.cases ?? [], lines);
-    const output = sections.get(test.id)?.output ?? step.output;
-    results.set(test.id, labelled(test, resultOf(test, { ms, ...end }, cases, output)));
+    const cases = await withPrintedCases(test, observed.get(test.id)?.cases ?? [], () => Readable.from(lines));
+    const output = lines.join('\n').slice(-LIMITS.testOutputLength) || step.output;
+    const status = end.status === 'failed' && step.exitCode === 0 ? 'passed' : end.status;
+    results.set(test.id, labelled(test, resultOf(test, { ms, ...end, status }, cases, output)));
   }
-  const open = tests.filter(({ id }) => !results.has(id));
-  const running = open.findLast(({ id }) => sections.has(id));
   if (step.exitCode === null) return { results, ...(running && { unfinished: { test: running.id } }) };
-  if (open.length === 0) return { results };
-  // The tool has ended early, so the remaining environments must not run in a further batch.
-  const message = `the command ended with exit code ${step.exitCode} before its result`;
-  for (const test of open) results.set(test.id, resultOf(test, { ms: 0, status: 'skipped', message }, [], ''));
-  const error = `the command ended with exit code ${step.exitCode} before the result of ${open[0]?.id}\n${step.output}`;
-  return { results, ...(step.exitCode !== 0 && { error }) };
+  const open = tests.filter(({ id }) => !results.has(id));
+  // The tool has ended before these environments, so they must not run in a further batch.
+  const message = `the command ended with exit code ${step.exitCode} before`;
+  for (const test of open)
+    results.set(test.id, resultOf(test, { ms: 0, status: 'skipped', message: `${message} it` }, [], ''));
+  return { results, ...(open[0] && step.exitCode !== 0 && { error: `${message} ${open[0].id}\n${step.output}` }) };
 }
 
 /** Returns the rest of a line after the last occurrence of a text, if it has one. */
@@ -67,16 +72,9 @@ export function textAfter(line: string, text: string): string | undefined {
   return at < 0 ? undefined : line.slice(at + text.length);
 }
 
-/** @param isReadable whether the output names any environment, which a setting of the tool can prevent */
-function endOf(
-  section: Section | undefined,
-  isReadable: boolean,
-  { exitCode }: TestStepResult,
-): EnvironmentEnd | undefined {
-  const message = `the exit code was ${exitCode}`;
-  if (!isReadable) return exitCode === null ? undefined : { status: exitCode === 0 ? 'passed' : 'failed', message };
-  const end = section?.end;
-  return end?.status === 'failed' && exitCode === 0 ? { ...end, status: 'passed' } : end;
+function endOfProcess({ exitCode }: TestStepResult): EnvironmentEnd | undefined {
+  if (exitCode === null) return undefined;
+  return { status: exitCode === 0 ? 'passed' : 'failed', message: `the exit code was ${exitCode}` };
 }
 
 function resultOf(
@@ -103,38 +101,17 @@ async function readSections(
   step: TestStepResult,
 ): Promise<ReadonlyMap<string, Section>> {
   const sections = new Map<string, Section>();
-  for await (const { owner, line } of assignedLines(log, tests, step)) {
-    if (owner !== undefined) {
-      const section = sections.getOrInsert(owner.id, { output: '' });
-      section.output = `${section.output}${line}\n`.slice(-LIMITS.testOutputLength);
-    }
-    for (const { id } of tests) {
-      const end = log.readEnd(line, id);
-      if (end !== undefined) sections.getOrInsert(id, { output: '' }).end = end;
-    }
-  }
-  return sections;
-}
-
-async function* linesOf(
-  test: Test,
-  log: EnvironmentLog,
-  tests: readonly Test[],
-  step: TestStepResult,
-): AsyncGenerator<string, void> {
-  for await (const { owner, line } of assignedLines(log, tests, step)) if (owner === test) yield line;
-}
-
-/** Yields each line of the output with the environment that was running. */
-async function* assignedLines(
-  log: EnvironmentLog,
-  tests: readonly Test[],
-  step: TestStepResult,
-): AsyncGenerator<{ readonly owner: Test | undefined; readonly line: string }, void> {
-  let owner: Test | undefined;
+  const sectionOf = (id: string): Section => sections.getOrInsertComputed(id, () => ({ lines: [] }));
+  let current: Section | undefined;
   for await (const raw of readStepLines(step, 'command.log')) {
     const line = stripVTControlCharacters(raw);
-    owner = tests.find(({ id }) => log.isStart(line, id)) ?? owner;
-    yield { owner, line };
+    for (const { id } of tests.filter((test) => line.includes(test.id))) {
+      if (log.isStart(line, id)) current = sectionOf(id);
+      const end = log.readEnd(line, id);
+      if (end !== undefined) sectionOf(id).end = end;
+    }
+    current?.lines.push(line);
+    if (current?.lines.length === 2 * KEPT_LINES) current.lines.splice(0, KEPT_LINES);
   }
+  return sections;
 }

@@ -23,7 +23,7 @@ export interface EnvironmentTool extends EnvironmentLog {
   readList(lines: readonly string[]): readonly { readonly name: string; readonly unit?: string }[];
   /** Returns the command that runs these environments, or the user's selection if there are no names. */
   run(names?: readonly string[]): readonly string[];
-  /** A script that follows the command and decides the exit code of its step. */
+  /** A script that follows a command with only some of the environments, and decides the exit code of its step. */
   readonly after?: string;
   readonly conclude?: NonNullable<Framework['conclude']>;
 }
@@ -62,10 +62,15 @@ export function environmentsFramework(request: FrameworkRequest, tool: Environme
     ],
     run(tests) {
       const names = tests.map(({ id }) => id);
-      const command = shellWords(names.length === count ? tool.run() : tool.run(names));
+      const hasAll = names.length === count;
+      const command = shellWords(hasAll ? tool.run() : tool.run(names));
       const { script, files = {} } = runWhole(command, observePython(names[0] ?? '', tool.variable));
       // The output of several batches would be interleaved.
-      return { script: `(${script})\n${after}`, files, ...((isSerial || count === 1) && { showsOutput: true }) };
+      return {
+        script: hasAll ? script : `(${script})\n${after}`,
+        files,
+        ...((isSerial || count === 1) && { showsOutput: true }),
+      };
     },
     async readResults(tests, result) {
       const read = await readEnvironments(tool, tests, result);

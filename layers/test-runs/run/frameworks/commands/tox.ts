@@ -22,14 +22,15 @@ const FAILS_FAST = /^TOX_?FAIL_FAST=(true|1|yes|on)$/i;
 const RESULT_JSON = /^TOX_?RESULT_JSON=./i;
 const STOPS_EARLY = 'it stops after a failed environment';
 /** Matches what follows the name of an environment when it ends, and again in the summary. */
-const END = /^(?<word>OK|SKIP|(?:IGNORED )?FAIL)(?: code (?<code>-?\d+))? (?:\((?<seconds>[\d.]+)[= ]|\S in \d)/;
+const END =
+  /^(?<word>OK|SKIP|NOT AVAILABLE|(?:IGNORED )?FAIL)(?: code (?<code>-?\d+))? (?:\((?<seconds>[\d.]+)[= ]|\S in \d)/;
 const SKIP_REASON = 'tox skipped it: its interpreter is missing, or it is for another platform';
 /**
  * A script that records whether tox has skipped all environments of a batch, and passes if so. tox fails then, but a
  * batch may have only some of them, so `conclude` decides that for the whole run.
  */
 const NOTE_SKIPS = String.raw`quorate_code=$?
-if [ "$(sed -nE 's/.*  [^ ]+: (OK|SKIP|FAIL|IGNORED) .*seconds\)$/\1/p' "$QUORATE_TEST_OUT/command.log" | sort -u)" = SKIP ]; then
+if [ "$(sed -nE 's/.*  [^ ]+: (OK|SKIP|FAIL|IGNORED|NOT) .*seconds\)$/\1/p' "$QUORATE_TEST_OUT/command.log" | sort -u)" = SKIP ]; then
   echo skipped >"$QUORATE_TEST_OUT/final"
   exit 0
 fi
@@ -77,9 +78,9 @@ export function detectTox(request: FrameworkRequest): Framework | null {
     isStart: (line, name) => line.startsWith(`${name}: `),
     readEnd,
     conclude: (finals) =>
-      finals.some((files) => Object.values(files).includes('ran\n'))
-        ? null
-        : { script: 'echo tox has skipped all environments; exit 1' },
+      finals.length > 0 && finals.every((files) => files['final'] === 'skipped\n')
+        ? { script: 'echo tox has skipped all environments; exit 1' }
+        : null,
   });
 }
 
@@ -90,6 +91,7 @@ function readEnd(line: string, name: string): EnvironmentEnd | undefined {
   if (word === undefined) return undefined;
   const time = seconds !== undefined && { ms: Number(seconds) * 1000 };
   if (word === 'SKIP') return { status: 'skipped', message: SKIP_REASON, ...time };
+  if (word === 'NOT AVAILABLE') return { status: 'skipped', message: 'tox lacks its runner', ...time };
   const message = code === undefined ? 'it has failed' : `the exit code was ${code}`;
   return { status: word === 'FAIL' ? 'failed' : 'passed', message, ...time };
 }

@@ -92,9 +92,11 @@ export async function readResults(tests: readonly Test[], step: TestStepResult):
   for await (const entry of eventsIn(step.folder)) {
     if (entry.event === 'error' || entry.event === 'problem') notes[entry.event] ??= entry.text;
     else if (entry.event === 'selected') selections.push(entry.tests);
-    else if (entry.event === 'start')
+    else if (entry.event === 'start') {
+      // A file whose parts alternate with those of others becomes the latest again.
+      running.delete(entry.test);
       running.set(entry.test, { test: entry.test, ...(entry.name && { name: entry.name }) });
-    else if (entry.event === 'end') {
+    } else if (entry.event === 'end') {
       const { ms, cases } = results.get(entry.test) ?? { ms: 0, cases: [] };
       for (const added of entry.cases) cases.push(added);
       results.set(entry.test, { ms: ms + entry.ms, cases });

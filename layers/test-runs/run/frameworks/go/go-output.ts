@@ -104,8 +104,8 @@ class PackageRun {
 }
 
 /**
- * Reads what `go test` prints by itself. Without `-v` or `-json` it names only the failed tests, so such a case is marked
- * as one that a passing retry lacks.
+ * Reads what `go test` prints by itself. Without `-v` or `-json` it names only the failed tests, so such a case is
+ * marked as one that a passing retry lacks.
  */
 export async function readGoText(lines: AsyncIterable<string>): Promise<readonly CaseResult[]> {
   const cases: CaseResult[] = [];

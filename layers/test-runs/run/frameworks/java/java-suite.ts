@@ -1,3 +1,4 @@
+import { RE2JS } from 're2js';
 import type { BatchResults, CaseResult, Test } from '../../../../../src/testing/test.ts';
 import { hasFailure } from '../../../../../src/testing/verdicts.ts';
 import {
@@ -89,7 +90,6 @@ export interface JavaTool {
 export function javaSuite(tool: JavaTool, request: FrameworkRequest): Framework {
   const { command, needsList = false, patterns, quarantined = [] } = request;
   const filter = new ExecutionFilter(patterns);
-  const uncounted = [...quarantined.map(patternOfEntry), ...filter.uncountedIds()].join('\n');
   let hasRun = false;
   let notice: string | undefined;
   let listed: readonly Test[] = [];
@@ -127,6 +127,7 @@ find . -type f -path '*/src/*[tT]est/*' ! -path '*/src/*/src/*' | sort >"$QUORAT
     },
     run(tests) {
       hasRun = true;
+      const uncounted = [...patternsOfQuarantine(quarantined, listed), ...filter.uncountedIds()].join('\n');
       const selection = { classes: formatSelection(tests, listed), ...(needsList && { continue: uncounted }) };
       const excluded = filter.excludedIds(tests).join('\n');
       const omitted = tests.flatMap(({ omits = [] }) => omits).join('\n');
@@ -136,10 +137,19 @@ find . -type f -path '*/src/*[tT]est/*' ! -path '*/src/*/src/*' | sort >"$QUORAT
   };
 }
 
+/** Returns the expressions for the entries of the quarantine, and for the classes of the modules that these name. */
+function patternsOfQuarantine(entries: readonly string[], listed: readonly Test[]): readonly string[] {
+  const patterns = entries.map(patternOfEntry);
+  const modules = [...new Set(listed.map(({ group }) => group))].filter((group) =>
+    patterns.some((pattern) => RE2JS.matches(pattern, group.replace(/^\.\//, ''))),
+  );
+  return [...patterns, ...listed.flatMap(({ id, group }) => (modules.includes(group) ? patternOfEntry(id) : []))];
+}
+
 /** Returns Java's regular expression for an entry of the quarantine, without the label that it may have in a script. */
 function patternOfEntry(entry: string): string {
   const literals = entry.replace(/^\[.*?\] /, '').split('*');
-  return literals.map((text) => text.replace(/[^\p{L}\p{N} ]/gu, '\\$&').replaceAll(' ', String.raw`\s+`)).join('.*');
+  return literals.map((text) => text.replace(/[\\^$.+?()[\]{}|]/g, '\\$&').replaceAll(' ', String.raw`\s+`)).join('.*');
 }
 
 /** Returns a command that joins the files which an expression of `find` matches into one output of the step. */
@@ -230,6 +240,7 @@ async function readBatch(
   const message = 'the build has stopped at a failure in this class, so its later parts have not run';
   for (const [id, { cases }] of results.entries().filter(([, result]) => hasFailure(result)))
     cases.push({ ...outsideCase(id, message), name: 'the build', isSummary: true });
+  for (const result of results.values()) if (result.cases.length === 0) Object.assign(result, { mayBeUnreached: true });
   return { results, mayHideError: true, ...(hasCrashed && last === undefined && { error: outside }) };
 }
 

@@ -6,8 +6,6 @@
 _starts=$QUORATE_TEST_STARTS
 _inputs=$QUORATE_TEST_IN
 [ ! -f "$_inputs/assistant" ] || trap '' TERM
-_extras=none
-[ "$(/bin/sh "$_inputs/inherited.sh" $PPID)" = "$(cat "$_starts/inherited")" ] || _extras=inherited
 # A command substitution has its own descriptors 1 and 2, so the checks below look at these copies.
 exec 6>&2 7>&1
 
@@ -130,6 +128,26 @@ print_limits() {
   echo '} 2>/dev/null'
 }
 
+# Prints a command that opens the files of the waiting process again, under the same descriptors. Only Linux shows them.
+print_descriptors() {
+  QUOTING_STYLE=literal ls -l "/proc/$PPID/fd/" | while read -r _mode _rest; do
+    _number=${_rest%% -> *}
+    _number=${_number##* }
+    case $_number:${_rest#* -> } in [012]:* | *:/dev/* | *:/proc/* | *:"$_starts"/*) continue ;; *:/*) ;; *) continue ;; esac
+    # Opening a FIFO in only one direction could block.
+    [ ! -p "/proc/$PPID/fd/$_number" ] || _mode=fifo
+    case $_mode in l?w*) _how='>>' ;; lr*) _how='<' ;; *) _how='<>' ;; esac
+    printf 'exec %s%s/proc/%s/fd/%s; ' "$_number" "$_how" "$PPID" "$_number"
+  done
+} 2>/dev/null
+
+# Prints as quoted words the exported functions of the waiting process, and its variables whose names a shell cannot
+# have. Those of package managers are left out, because they only copy their settings and manifests.
+print_unusual_variables() {
+  tr '\0\n' '\n\1' <"/proc/$PPID/environ" | LC_ALL=C sed -E "/^([A-Za-z_][A-Za-z0-9_]*=|npm_)/d; s/'/'\\\\''/g; s/.*/'&'/" |
+    tr '\n\1' ' \n'
+} 2>/dev/null
+
 # Prints the first argument without all occurrences of the second.
 without() {
   while [ "${1#*"$2"}" != "$1" ]; do set -- "${1%%"$2"*}${1#*"$2"}" "$2"; done
@@ -155,11 +173,13 @@ mkdir -m 700 "$_own" && mkfifo "$_own/answer" || exit 200
 exec 8<>"$_own/answer"
 { echo "umask $(umask)" && print_limits && export -p; } >"$_own/variables" || exit 200
 list_callers >"$_own/callers"
+print_descriptors >"$_own/descriptors"
+print_unusual_variables >"$_own/unusual"
 _engine=$(cat "$_starts/engine" 2>/dev/null)
 _company=alone
 if has_neighbours; then _company=neighbours; fi
-printf '%s\0' "$#" "$_id" "$(pwd -P)" "$_output" "$_input" "$_engine" "$(find_wrapper)" "$_company" "$_extras" \
-  "$(env)" "$@" >"$_own/request" || exit 200
+printf '%s\0' "$#" "$_id" "$(pwd -P)" "$_output" "$_input" "$_engine" "$(find_wrapper)" "$_company" "$(env)" "$@" \
+  >"$_own/request" || exit 200
 # A repeated request says that the script has ended the framework, as `timeout` does.
 [ -f "$_inputs/assistant" ] || trap 'echo "$_id" >"$_starts/requests"; exit 143' TERM
 echo "$_id" >"$_starts/requests" && read -r _code <&8 || exit 200

@@ -3,7 +3,6 @@ import { isSplitRequested, type Framework, type FrameworkRequest } from '../comm
 import { shellWords } from '../common/invocation.ts';
 import { NotDivided, type Observer } from '../common/not-divided.ts';
 import { readList, readResults } from '../common/plugin-events.ts';
-import { newSeed } from '../common/seed.ts';
 import { readStepLines } from '../common/step-files.ts';
 import { batchFiles, findRubyProgram, STEP_MODULE } from './ruby.ts';
 
@@ -39,7 +38,8 @@ export async function detectRSpec(request: FrameworkRequest): Promise<Framework 
   if (name !== 'rspec' && findRubyProgram({ command, name }, /^rspec$/) === null) return null;
   if (command.some((word) => word.startsWith('SPEC_OPTS='))) throw new NotDivided('it sets SPEC_OPTS');
   const script = `${REQUIRE_PLUGIN} QUORATE_TEST_SPLIT=${isSplitRequested(request) ? 'yes' : 'no'}\n${shellWords(command)}`;
-  const seed = newSeed();
+  // All batches use the seed of the listing, which is the user's if there is one.
+  let seed = 0;
   let notices: readonly string[] = [];
   return {
     name: 'rspec',
@@ -53,6 +53,7 @@ export async function detectRSpec(request: FrameworkRequest): Promise<Framework 
       const isOneUnit = (needsList === true || isFollowed === true) && remedy === 'together';
       if (reason !== undefined && !isOneUnit) throw new NotDivided(reason, OBSERVER);
       if (isOneUnit) notices = [`all tests run in one process, because ${reason}`];
+      seed = Number((await Array.fromAsync(readStepLines(result, 'seed')))[0]);
       // RSpec runs nothing if it cannot load a file, and its own output says why.
       const tests = await readList(result).catch(() => {
         throw new NotDivided('RSpec did not list its files', OBSERVER);

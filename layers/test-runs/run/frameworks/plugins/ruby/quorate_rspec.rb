@@ -66,17 +66,23 @@ module QuorateRSpec
     def initialize
       @file = nil
       @setup_error = nil
+      # The time and the cases of each file that has begun and not ended.
+      @files = {}
       @cases = []
       @printed = nil
     end
 
-    # Runs the block for one file, and returns its result.
-    def record(file)
+    # Runs the block for a part of a file, and returns its result.
+    def record(file, is_last)
       @file = file
-      @cases = @setup_error ? [failed_setup] : []
+      own = @files[file] ||= { ms: 0, cases: @setup_error ? [failed_setup] : [] }
+      @cases = own[:cases]
       began = QuorateStep.now_ms
       QuorateStep.emit('start', test: file)
-      yield.tap { QuorateStep.emit('end', test: file, ms: QuorateStep.now_ms - began, cases: @cases) }
+      yield.tap do
+        own[:ms] += QuorateStep.now_ms - began
+        QuorateStep.emit('end', @files.delete(file).merge(test: file)) if is_last
+      end
     end
 
     def example_started(notification)
@@ -172,36 +178,40 @@ module QuorateRSpec
 
       RSpec.configuration.reporter.register_listener(LISTENER, *Listener::NOTIFICATIONS)
       [$stdout, $stderr].each { |stream| stream.singleton_class.prepend(Stream) }
-      super(ENV.key?('QUORATE_TEST_IN_PLACE') ? in_own_order(selected) : in_order_of_batch(files))
+      super(ENV.key?('QUORATE_TEST_IN_PLACE') ? in_own_order(selected, files) : in_order_of_batch(files))
     end
 
     private
 
-    def in_own_order(groups)
-      parts = groups.map { |group| FileGroups.new(QuorateRSpec.file_of(group), [group]) }
-      parts.select { |part| QuorateStep::BATCH.include?(part.file) }
+    def in_own_order(groups, files)
+      wanted = files.slice(*QuorateStep::BATCH)
+      groups.flat_map do |group|
+        file = QuorateRSpec.file_of(group)
+        wanted.key?(file) ? [FileGroups.new(file, [group], group.equal?(wanted[file].last))] : []
+      end
     end
 
     def in_order_of_batch(files)
-      (QuorateStep::BATCH & files.keys).map { |file| FileGroups.new(file, files[file]) }
+      (QuorateStep::BATCH & files.keys).map { |file| FileGroups.new(file, files[file], true) }
     end
 
     # Lists the files, and returns the exit code.
     def list(files)
       reason = files.empty? ? 'it selects no examples' : QuorateRSpec.reason_to_run_whole
+      File.write(File.join(QuorateStep::OUT, 'seed'), RSpec.configuration.seed.to_s)
       QuorateStep.list(files, reason ? [reason] : [QuorateRSpec.reason_to_stay_together, 'together'])
       0
     end
   end
 
   # Groups of one file, which RSpec counts and runs like a single group.
-  FileGroups = Struct.new(:file, :groups) do
+  FileGroups = Struct.new(:file, :groups, :is_last) do
     def descendants
       groups.flat_map(&:descendants)
     end
 
     def run(reporter)
-      LISTENER.record(file) { groups.map { |group| group.run(reporter) }.all? }
+      LISTENER.record(file, is_last) { groups.map { |group| group.run(reporter) }.all? }
     end
   end
 end
@@ -209,8 +219,5 @@ end
 # An RSpec that a test starts must not load this file.
 ENV['SPEC_OPTS'] = ENV.delete('QUORATE_TEST_SPEC_OPTS').yield_self { |options| options unless options.to_s.empty? }
 RSpec::Core::Runner.prepend(QuorateRSpec::Runner)
-# Setting the seed in the usual way would turn shuffling on. A seed of the command has been set already.
-ordering = RSpec.configuration.ordering_manager
-if QuorateStep::SEED && !ordering.instance_variable_get(:@seed_forced) && !ordering.seed_used?
-  ordering.instance_variable_set(:@seed, QuorateStep::SEED)
-end
+# Setting the seed in the usual way would turn shuffling on.
+RSpec.configuration.ordering_manager.instance_variable_set(:@seed, QuorateStep::SEED) if QuorateStep::SEED

@@ -1,0 +1,31 @@
+# Runs the script of a step in the place of a start. See `quorate_run_in_place` in ../../scripts/hooks.sh.
+#
+# Usage: sh in-place.sh WORK SCRIPT START [own-group]
+# START is the folder that ask.sh has filled. With `own-group`, this shell leads a process group. Descriptor 6 then gets
+# a line if the step ends by itself, and descriptor 8 closes when the user's script ends.
+# shellcheck disable=SC1090 # The script is that of the step.
+
+_work=$1
+if [ -n "$4" ]; then
+  : >"$3/group-$$" && mkfifo "$QUORATE_TEST_IN/printed" || exit
+  # The guard kills the group at once if the step is stopped, and otherwise when the user's script ends.
+  (
+    cd / && trap '' TERM || exit
+    { read -r _ <&6 && read -r _ <&8; rm -f "$3/group-$$"; kill -KILL 0; } &
+  ) >/dev/null 2>&1
+  exec 6<&- 8<&-
+  # A process that prints after the step has closed its output must not die of that.
+  (
+    cd / && trap '' TERM PIPE || exit
+    { cat || cat >/dev/null; } <"$QUORATE_TEST_IN/printed" 2>/dev/null &
+  )
+  exec >"$QUORATE_TEST_IN/printed" 2>&1
+fi
+_script=$2
+if { [ -s "$3/descriptors" ] || [ -s "$3/unusual" ]; } && command -v bash >/dev/null; then
+  # Only bash passes all of these on. With -p, it neither runs the user's BASH_ENV nor uses the functions itself.
+  _run="$(cat "$3/descriptors")"'_work=$1 _script=$2; set --; . "$_script"'
+  eval "exec env -- $(cat "$3/unusual")"' bash -p -c "$_run" sh "$_work" "$_script"'
+fi
+set --
+. "$_script"
