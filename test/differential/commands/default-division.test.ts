@@ -5,33 +5,8 @@ import { PYTHON } from '../../support/needs/tools-folder.ts';
 import { projectFolder } from '../../support/workloads/project-folder.ts';
 import { runUnasked } from './run-script.ts';
 
-const NAMES = Array.from('abcdefgh');
 const noteInNode = (name: string): string =>
   `process.getBuiltinModule('fs').appendFileSync(process.env.SHARED + '/log', '${name}\\n')`;
-const FAILING_IN_NODE = NAMES.map((name) => `test('${name}', () => { ${noteInNode(name)}; throw new Error(); });`).join(
-  '\n',
-);
-const FAILING_IN_RUBY = NAMES.map((name) => `it('${name}') { system('echo ${name} >>$SHARED/log'); raise }`).join('\n');
-
-async function expectSameOrderInRetry(command: string, files: Readonly<Record<string, string>>): Promise<void> {
-  const { log, printed } = await runUnasked({ 'package.json': '{}', ...files }, command, ['--retries', '1']);
-  expect(log.slice(NAMES.length), printed).toEqual(log.slice(0, NAMES.length));
-  expect(log).toHaveLength(2 * NAMES.length);
-}
-
-test.for([
-  ['jest --randomize', ''],
-  ['vitest run --globals --sequence.shuffle', ''],
-  ['node --test --test-randomize', "const test = require('node:test');"],
-] as const)('a retry of `%s` keeps the order', needs('jest'), async ([command, first]) => {
-  await expectSameOrderInRetry(command, { 'a.test.js': `${first}\n${FAILING_IN_NODE}` });
-});
-
-test('a retry of RSpec keeps a random order', needs('rspec'), async () => {
-  await expectSameOrderInRetry('rspec --order rand', {
-    'spec/a_spec.rb': `RSpec.describe('a') do\n${FAILING_IN_RUBY}\nend`,
-  });
-});
 
 const PYTHON_TESTS = Object.fromEntries(
   ['a', 'b'].map((name) => [

@@ -499,14 +499,19 @@ test.for([PYTEST, `true && ${PYTEST}`])(
     };
     const known = join((await projectFolder({ known: '*known' })).path, 'known');
     const run = await runScript(files, 'sh run', ['--quarantine', known, '--exclude', 'excluded']);
-    expect(run.cases, run.printed).toEqual([
-      'sh run#sh run flaky',
-      'test_a#test_a passed',
-      'test_a#test_known quarantined',
-    ]);
+    expect(run.cases, run.printed).toEqual(['test_a#test_a passed', 'test_a#test_known quarantined']);
     expect(run.code).toBe(0);
   },
 );
+
+test('RSpec in a script is retried away from a broken first worker', needs('rspec'), async () => {
+  const files = {
+    'spec/a_spec.rb': `raise if ENV['QUORATE_TEST_WORKER'] == '1'\nRSpec.describe('a') { it('b') {} }`,
+    run: 'rspec',
+  };
+  const run = await runScript(files, 'sh run');
+  expect({ code: run.code, cases: run.cases }, run.printed).toEqual({ code: 0, cases: ['spec/a_spec.rb#a b passed'] });
+});
 
 test('a start of pytest that only prints adds no case under xdist', needs('pytest'), async () => {
   const files = { 'test_a.py': 'def test_a(): pass', run: `${PYTEST} -n 2 --markers; ${PYTEST}` };

@@ -314,9 +314,12 @@ describe('without a number of workers', () => {
 def once(name):
     path = os.environ['SHARED'] + '/' + name
     return not os.path.exists(path) and open(path, 'w')
-def test_row(): assert once('row')
-def test_flaky(): assert not once('tried')`;
-    const run = await runUnasked({ 'test_a.py': tests, run: `${PYTHON} -m pytest && ${note('after')}` }, 'sh run');
+def test_row(): assert once('row')`;
+    const flaky = "from test_a import once\ndef test_flaky(): assert not once('tried')";
+    const run = await runUnasked(
+      { 'test_a.py': tests, 'test_b.py': flaky, run: `${PYTHON} -m pytest && ${note('after')}` },
+      'sh run',
+    );
     expect(run.log, run.printed).toEqual([]);
     expect(run.printed).toContain('if its tests can run only once');
   });

@@ -54,6 +54,18 @@ def absent(session): session.skip("not here")
   });
 });
 
+test('the output of another nox does not excuse a session', needs('nox'), async () => {
+  const noxfile = `import nox, os
+@nox.session(python=False)
+def flaky(session): os.path.exists(os.environ['SHARED'] + '/tried') or session.error(os.mkdir(os.environ['SHARED'] + '/tried'))
+@nox.session(python=False)
+def tests(session): session.error('broken')
+@nox.session(python=False)
+def inner(session): session.log('Session tests was successful.')`;
+  const run = await runUnasked({ 'noxfile.py': noxfile }, 'nox');
+  expect(run.cases, run.printed).toEqual(['flaky#flaky flaky', 'inner#inner passed', 'tests#tests failed']);
+});
+
 describe.for(['tox', 'nox'] as const)('the environments of %s', (tool) => {
   const filesOf = (first: string, second: string, stopsEarly: boolean) => ({
     'tox.ini': `[tox]

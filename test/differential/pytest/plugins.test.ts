@@ -68,7 +68,9 @@ class TestK:
     def test_b(self): pass
 @pytest.mark.xdist_group(name="g")
 def test_c(): pass`;
-    const suite = await suiteOf({ 'test_a.py': source }, [...PYTEST, '-pxdist.plugin', ...flags.split(' ')]);
+    const suite = await suiteOf({ 'test_a.py': source }, [...PYTEST, '-pxdist.plugin', ...flags.split(' ')], {
+      hasConsent: true,
+    });
     expect((await suite.list()).map(({ unit }) => unit)).toEqual(units);
   });
 

@@ -138,17 +138,9 @@ end`;
   });
 
   test('reports its cases behind make', needs('make'), async () => {
-    const recipe = '\truby bin/rails test test/models/tax_test.rb\n';
+    const recipe = '\truby bin/rails test test/models/tax_test.rb\n\tenv RUBY""LIB=lib ruby -e 0\n';
     const run = await runScript({ ...application(), ...TESTS, Makefile: `check:\n${recipe}` }, 'make check');
     expect(run.cases, run.printed).toEqual(['TaxTest#test_is_fixed passed', 'a rate#test_0001_is low passed']);
-  });
-
-  test('keeps its seed in a retry', async () => {
-    const body =
-      'test("a") { File.write("#{ENV["SHARED"]}/log", "#{rand(99_999)}#{ENV["SEED"]}\\n", mode: "a"); flunk }';
-    const { log } = await runScript({ ...application(), 'test/a_test.rb': testFile('A', body) }, RAILS_TEST.join(' '));
-    expect(log).toEqual(Array.from({ length: 3 }, () => log[0]));
-    expect(log[0]).toMatch(/^\d{1,5}$/);
   });
 
   test('keeps the order of a seed if it is not divided', { timeout: 120_000 }, async () => {

@@ -6,7 +6,7 @@ import { type DispatchContext, dispatchTests } from '../dispatch/dispatch-tests.
 import { isToolCachePath } from '../files/returned-files.ts';
 import { asOneUnit } from '../frameworks/common/as-one-unit.ts';
 import type { Framework } from '../frameworks/common/framework.ts';
-import { NotDivided } from '../frameworks/common/not-divided.ts';
+import { ListingFailed, NotDivided } from '../frameworks/common/not-divided.ts';
 import { IN_BATCH_OUTPUT } from '../frameworks/javascript/playwright.ts';
 import { PROJECT } from '../project/project-files.ts';
 import type { TestRunListener } from '../results/run-report.ts';
@@ -39,13 +39,6 @@ const GENERATED_DOCUMENTS =
 export class NoTests extends NotDivided {
   constructor() {
     super('it has no tests');
-  }
-}
-
-/** The error for a start whose listing has failed, which may be the fault of its worker. */
-export class ListingFailed extends NotDivided {
-  constructor() {
-    super('it did not list its tests');
   }
 }
 
@@ -174,7 +167,8 @@ export class DividedStart implements Entering {
       return scheduler;
     } catch (error) {
       // The framework explains such a failure best when it runs by itself.
-      if (error instanceof StepFailed || error instanceof WorkerLost) throw new ListingFailed();
+      if (error instanceof StepFailed || error instanceof WorkerLost)
+        throw new ListingFailed('it did not list its tests');
       throw error;
     }
   }

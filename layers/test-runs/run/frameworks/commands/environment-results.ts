@@ -22,8 +22,8 @@ export interface EnvironmentEnd {
 export interface EnvironmentLog {
   /** Returns whether a line shows that the following output is that of an environment. */
   isStart(line: string, name: string): boolean;
-  /** Returns the end of an environment if a line states it. The last such line counts. */
-  readEnd(line: string, name: string): EnvironmentEnd | undefined;
+  /** Returns the end of an environment if a line states it, and replaces what an earlier line has stated. */
+  readEnd(line: string, name: string, earlier?: EnvironmentEnd): EnvironmentEnd | undefined;
 }
 
 /** What the output shows about one environment. */
@@ -107,7 +107,7 @@ async function readSections(
     const line = stripVTControlCharacters(raw);
     for (const { id } of tests.filter((test) => line.includes(test.id))) {
       if (log.isStart(line, id)) current = sectionOf(id);
-      const end = log.readEnd(line, id);
+      const end = log.readEnd(line, id, sections.get(id)?.end);
       if (end !== undefined) sectionOf(id).end = end;
     }
     current?.lines.push(line);

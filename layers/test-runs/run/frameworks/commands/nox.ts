@@ -61,7 +61,9 @@ export function detectNox(request: FrameworkRequest): Framework | null {
   });
 }
 
-function readEnd(line: string, name: string): EnvironmentEnd | undefined {
+function readEnd(line: string, name: string, earlier?: EnvironmentEnd): EnvironmentEnd | undefined {
+  // A later session may start another nox, which has a session with the same name.
+  if (earlier?.status === 'failed') return undefined;
   // The line may continue one that the last command has left open.
   const rest = textAfter(line, `nox > Session ${name} `) ?? '';
   const message = `Session ${name} ${rest}`;

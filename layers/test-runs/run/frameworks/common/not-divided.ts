@@ -29,3 +29,6 @@ export class NotDivided extends Error {
     this.observer = observer;
   }
 }
+
+/** The error for a command whose listing has failed, which may be the fault of its worker. */
+export class ListingFailed extends NotDivided {}

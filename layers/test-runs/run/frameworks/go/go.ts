@@ -5,7 +5,6 @@ import { quote } from '../../../../../src/base/text.ts';
 import type { Test } from '../../../../../src/testing/test.ts';
 import type { Framework, FrameworkRequest } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
-import { newSeed } from '../common/seed.ts';
 import { NotDivided, type Observer } from '../common/not-divided.ts';
 import { withLogFiles, readExitCode, readStepLines } from '../common/step-files.ts';
 import { joinResults, withDetails } from '../common/transcript.ts';
@@ -63,7 +62,7 @@ export async function detectGo(request: FrameworkRequest): Promise<Framework | n
   const failsFast = go.flags.has('failfast') && !/^(?:0|f|false)$/i.test(go.flags.get('failfast') ?? '');
   const afterFailure = failsFast ? 'stops' : 'continues';
   const writesProfile = isFollowed === true && Boolean(go.flags.get('coverprofile'));
-  const seed = newSeed();
+  const seed = Date.now();
   let packages: GoPackages = new Map();
   let isCold = false;
   return {
@@ -151,6 +150,7 @@ function scriptOf(
   // Go follows the first alternative that matches, so parents precede their subtests.
   const omits = tests.flatMap((test) => test.omits ?? []).toSorted();
   if (omits.length > 0) flags.push(`-skip=${quote([go.flags.get('skip') || [], omits].flat().join('|'))}`);
+  // All batches use one seed, because a retry in another order would hide a failure that shuffling has found.
   if (go.flags.get('shuffle') === 'on') flags.push(`-shuffle=${seed}`);
   if (go.flags.entries().some(([name, value]) => name.startsWith('cover') && value !== 'false'))
     flags.push(`-coverprofile="$QUORATE_TEST_OUT/coverage-${index}.out"`);

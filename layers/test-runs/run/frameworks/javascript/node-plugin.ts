@@ -9,7 +9,6 @@ import type { FinalPart, Framework, FrameworkRequest, TestStep, TestStepResult }
 import { findFramework } from '../common/invocation.ts';
 import { NotDivided, type Observer } from '../common/not-divided.ts';
 import { readList, readResults } from '../common/plugin-events.ts';
-import { newSeed } from '../common/seed.ts';
 import { readStepLines, withReasonFirst } from '../common/step-files.ts';
 
 const PLUGINS = {
@@ -131,8 +130,7 @@ export function selectionOf(tests: readonly Test[]): string {
 
 /** Returns the steps of a framework whose plugin uses batch.cjs. */
 export function pluginSteps(plugin: NodePlugin): Omit<Framework, 'name' | 'startupMs'> {
-  const { list, run, merge, startsServers, ...given } = plugin;
-  const request = { ...given, seed: newSeed() };
+  const { list, run, merge, startsServers, ...request } = plugin;
   let listing: PluginListing = { notices: [] };
   let listed: readonly Test[] = [];
   const mergeStep = (task: 'conclude' | 'report', parts: readonly FinalPart[]): TestStep | null => {

@@ -2,7 +2,6 @@ import { UsageError } from '../../../../../node/client/usage-error.ts';
 import type { Framework, FrameworkRequest } from '../common/framework.ts';
 import { findFramework, type FlagArities, lastFlagValue, shellWords, withoutFlags } from '../common/invocation.ts';
 import { NotDivided } from '../common/not-divided.ts';
-import { newSeed } from '../common/seed.ts';
 import { pluginSteps, SET_PATH, withPlugins } from './node-plugin.ts';
 
 const UNDIVIDED = /^--(test-(shard|rerun-failures)|experimental-.*config-file)\b/;
@@ -36,8 +35,6 @@ export async function detectNodeTest(request: FrameworkRequest): Promise<Framewo
       step: (command, whole) =>
         withPlugins({ script: `${observed(command.slice(0, -args.length))} ${shellWords(args)}` }, { whole }),
     });
-  const needsSeed = args.includes('--test-randomize') && lastFlagValue(args, /^--test-random-seed$/) === undefined;
-  const seed = needsSeed ? [`--test-random-seed=${newSeed()}`] : [];
   const listed = shellWords(withoutFlags(args, { ...REPORTERS, ...OWN_PROCESS }));
   return {
     name: 'node',
@@ -58,7 +55,7 @@ export async function detectNodeTest(request: FrameworkRequest): Promise<Framewo
         const flags = withoutFlags(args.slice(0, args.length - (paths?.count ?? 0)), replaced);
         const skips = tests.flatMap(({ omits = [] }) => omits.map((pattern) => `--test-skip-pattern=${pattern}`));
         const files = tests.map(({ id }) => (paths?.areGlobs ? id.replace(/[[*?(]/g, '[$&]') : id));
-        const words = [...seed, ...skips, ...flags, ...files.map((file) => file.replace(/^-/, './-'))];
+        const words = [...skips, ...flags, ...files.map((file) => file.replace(/^-/, './-'))];
         return { script: `${observed(program)} --test-concurrency=1 ${shellWords(words)}` };
       },
     }),

@@ -158,7 +158,7 @@ without() {
 PATH=$(without "$PATH" "$_starts/bin:")
 NODE_OPTIONS=$(without "$NODE_OPTIONS" "--require \"$_inputs/node_modules/preload.cjs\"")
 PYTHONPATH=$(without "$(without "$PYTHONPATH" "$_inputs:")" "$_inputs")
-RUBYOPT=$(without "$RUBYOPT" ' -rquorate_rails')
+RUBYOPT=$(without "$(without "$RUBYOPT" ' -rquorate_rails')" " -r$_inputs/quorate_rails")
 RUBYLIB=$(without "$(without "$RUBYLIB" "$_inputs:")" "$_inputs")
 case $NODE_OPTIONS in *[!' ']*) ;; *) unset NODE_OPTIONS ;; esac
 [ -n "$PYTHONPATH" ] || unset PYTHONPATH

@@ -14,9 +14,8 @@ const FORMATTERS =
 
 /** @typedef {Pick<Test, 'id' | 'group' | 'unit' | 'omits'>[]} Selection */
 /** @typedef {'conclude' | 'report' | 'findPorts'} Task */
-/** @type {{ tests?: Selection, whole?: string, task?: Task, split?: 'file' | 'test' | null, options?: object, listing?: object, seed?: number }} */
-const request = JSON.parse(readFileSync(join(IN, 'batch.json'), 'utf8'));
-const { tests, whole, task, split, options = {}, listing, seed } = request;
+/** @type {{ tests?: Selection, whole?: string, task?: Task, split?: 'file' | 'test' | null, options?: object, listing?: object }} */
+const { tests, whole, task, split, options = {}, listing } = JSON.parse(readFileSync(join(IN, 'batch.json'), 'utf8'));
 
 const events = openSync(join(OUT, 'events.jsonl'), 'a');
 const project = process.cwd();
@@ -52,8 +51,6 @@ exports.isListing = () => !whole && !task && !exports.tests;
 /** The `PluginListing` of node-plugin.ts, if another process has listed. */
 exports.listing = listing;
 exports.split = split;
-/** The seed of ../common/seed.ts, unless the command runs whole. */
-exports.seed = seed;
 /** Whether the user has asked to divide even the files that a setting keeps in one process. */
 exports.isSplitRequested = Boolean(split) && !options.splitsOnlyToFilter;
 /** The options that were derived from the command line (`NodePlugin.options`). */

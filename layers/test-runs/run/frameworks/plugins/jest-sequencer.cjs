@@ -37,7 +37,7 @@ function install(reader, detach) {
       jest = { reader, argv, users: read.globalConfig, ours: withPlugin(read.globalConfig) };
       return { ...read, globalConfig: jest.ours };
     };
-    const added = { watch: false, watchAll: false, testLocationInResults: true, seed: argv.seed ?? batch.seed };
+    const added = { watch: false, watchAll: false, testLocationInResults: true };
     const result = readConfigs(Object.assign(argv, added), ...rest);
     return result.then ? result.then(extend) : extend(result);
   };

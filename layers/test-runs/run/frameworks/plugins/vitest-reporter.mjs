@@ -125,9 +125,6 @@ class Reporter {
     if (batch.whole) return;
     if (!batch.runsAll) config.coverage.reportOnFailure = true;
     this.configs = [config, ...projects.map((project) => project.config)];
-    // By default, the seed is the time at which this process has read its configuration.
-    const isDefault = (seed) => seed >= Math.floor(performance.timeOrigin) && seed <= Date.now();
-    for (const { sequence } of this.configs) if (isDefault(sequence.seed)) sequence.seed = batch.seed;
     for (const one of this.configs) one.includeTaskLocation ||= batch.split === 'test';
     const find = specifications.getRelevantTestSpecifications.bind(specifications);
     specifications.getRelevantTestSpecifications = async (filters) => {

@@ -3,16 +3,21 @@ import type { Framework, FrameworkRequest, TestStep } from '../common/framework.
 import { shellWords } from '../common/invocation.ts';
 import { NotDivided, type Observer } from '../common/not-divided.ts';
 import { readList, readResults } from '../common/plugin-events.ts';
-import { newSeed } from '../common/seed.ts';
 import { readStepLines } from '../common/step-files.ts';
-import { batchFiles, findRubyProgram, STEP_MODULE } from './ruby.ts';
+import { batchFile, findRubyProgram, STEP_MODULE } from './ruby.ts';
 
 const PLUGIN = {
   ...STEP_MODULE,
   'quorate_rails.rb': readFileSync(new URL('../plugins/ruby/quorate_rails.rb', import.meta.url), 'utf8'),
 };
-/** A script that loads the plugin. Spring is turned off, because its server would run the tests without the plugin. */
-const REQUIRE_PLUGIN = `export RUBYLIB="$QUORATE_TEST_IN\${RUBYLIB:+:$RUBYLIB}" RUBYOPT="$RUBYOPT -rquorate_rails"
+/**
+ * A script that loads the plugin. RUBYOPT cannot name a path with blanks, but RUBYLIB may be replaced by a step. Spring
+ * is turned off, because its server would run the tests without the plugin.
+ */
+const REQUIRE_PLUGIN = `case $QUORATE_TEST_IN in
+*[[:space:]]*) export RUBYLIB="$QUORATE_TEST_IN\${RUBYLIB:+:$RUBYLIB}" RUBYOPT="$RUBYOPT -rquorate_rails" ;;
+*) export RUBYOPT="$RUBYOPT -r$QUORATE_TEST_IN/quorate_rails" ;;
+esac
 export DISABLE_SPRING=1`;
 
 /** The commands of Rails that only run tests. `test:db` is none, because it also resets the database. */
@@ -46,7 +51,6 @@ export async function detectRails(request: FrameworkRequest): Promise<Framework 
   const isRequested = hasConsent === true || split === 'file' || name === 'rails';
   if (!isRequested && !needsList) throw new NotDivided(NEEDS_CONSENT, OBSERVER);
   const script = `${REQUIRE_PLUGIN}\n${shellWords(command)}`;
-  const seed = newSeed();
   let reasonToStay = isRequested ? undefined : NEEDS_CONSENT;
   return {
     name: 'rails',
@@ -66,7 +70,7 @@ export async function detectRails(request: FrameworkRequest): Promise<Framework 
     configured: () => ({ notices: reasonToStay ? [`all tests run on one worker, because ${reasonToStay}`] : [] }),
     run: (tests) => ({
       script,
-      files: { ...PLUGIN, ...batchFiles(tests, seed), ...(reasonToStay === undefined && { divides: '' }) },
+      files: { ...PLUGIN, ...batchFile(tests), ...(reasonToStay === undefined && { divides: '' }) },
     }),
     readResults,
   };

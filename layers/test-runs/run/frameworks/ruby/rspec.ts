@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { isSplitRequested, type Framework, type FrameworkRequest } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
-import { NotDivided, type Observer } from '../common/not-divided.ts';
+import { ListingFailed, NotDivided, type Observer } from '../common/not-divided.ts';
 import { readList, readResults } from '../common/plugin-events.ts';
 import { readStepLines } from '../common/step-files.ts';
-import { batchFiles, findRubyProgram, STEP_MODULE } from './ruby.ts';
+import { batchFile, findRubyProgram, STEP_MODULE } from './ruby.ts';
 
 const PLUGIN = {
   ...STEP_MODULE,
@@ -38,8 +38,6 @@ export async function detectRSpec(request: FrameworkRequest): Promise<Framework 
   if (name !== 'rspec' && findRubyProgram({ command, name }, /^rspec$/) === null) return null;
   if (command.some((word) => word.startsWith('SPEC_OPTS='))) throw new NotDivided('it sets SPEC_OPTS');
   const script = `${REQUIRE_PLUGIN} QUORATE_TEST_SPLIT=${isSplitRequested(request) ? 'yes' : 'no'}\n${shellWords(command)}`;
-  // All batches use the seed of the listing, which is the user's if there is one.
-  let seed = 0;
   let notices: readonly string[] = [];
   return {
     name: 'rspec',
@@ -53,15 +51,14 @@ export async function detectRSpec(request: FrameworkRequest): Promise<Framework 
       const isOneUnit = (needsList === true || isFollowed === true) && remedy === 'together';
       if (reason !== undefined && !isOneUnit) throw new NotDivided(reason, OBSERVER);
       if (isOneUnit) notices = [`all tests run in one process, because ${reason}`];
-      seed = Number((await Array.fromAsync(readStepLines(result, 'seed')))[0]);
       // RSpec runs nothing if it cannot load a file, and its own output says why.
       const tests = await readList(result).catch(() => {
-        throw new NotDivided('RSpec did not list its files', OBSERVER);
+        throw new ListingFailed('RSpec did not list its files', OBSERVER);
       });
       return isOneUnit ? tests.map((test) => ({ ...test, unit: 'all files' })) : tests;
     },
     configured: () => ({ notices }),
-    run: (tests) => ({ script, files: { ...PLUGIN, ...batchFiles(tests, seed) } }),
+    run: (tests) => ({ script, files: { ...PLUGIN, ...batchFile(tests) } }),
     readResults,
   };
 }

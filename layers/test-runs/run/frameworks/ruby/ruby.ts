@@ -18,7 +18,7 @@ export function findRubyProgram(
   return findFramework({ command: command.filter((word, at) => !isLauncher(word, at)), name }, program);
 }
 
-/** Returns the inputs that name the files of a batch, and the seed of its run. */
-export function batchFiles(tests: readonly Test[], seed: number): Readonly<Record<string, string>> {
-  return { batch: tests.map(({ id }) => id).join('\n'), seed: String(seed) };
+/** Returns the input that names the files of a batch. */
+export function batchFile(tests: readonly Test[]): { readonly batch: string } {
+  return { batch: tests.map(({ id }) => id).join('\n') };
 }

@@ -1,5 +1,8 @@
 # frozen_string_literal: true
 
+# A script may pass on RUBYOPT without our other variables.
+return unless ENV.key?('QUORATE_TEST_OUT')
+
 require_relative 'quorate_step'
 
 # Lets Rails load its tests as usual, and then lists their files, runs those of one batch, or observes all. Ruby loads
@@ -58,7 +61,7 @@ module QuorateRails
     end
 
     def hide_plugin
-      ENV['RUBYOPT'] &&= ENV['RUBYOPT'].sub(/ ?-rquorate_rails\b/, '')
+      ENV['RUBYOPT'] &&= ENV['RUBYOPT'].sub(/ ?-r\S*quorate_rails\b/, '')
       ENV['RUBYLIB'] &&= (ENV['RUBYLIB'].split(':') - [QuorateStep::IN]).join(':')
     end
 
@@ -211,14 +214,6 @@ module QuorateRails
 
   # Extends the functions of the module Minitest.
   module Hooks
-    def process_args(*)
-      return super if QuorateStep::SEED.nil? || ENV.key?('SEED')
-
-      # Minitest takes its default seed from this variable, which the tests must not see.
-      ENV['SEED'] = QuorateStep::SEED.to_s
-      super.tap { ENV.delete('SEED') }
-    end
-
     def init_plugins(options)
       super.tap { QuorateRails.take_over(options) }
     end

@@ -198,7 +198,6 @@ module QuorateRSpec
     # Lists the files, and returns the exit code.
     def list(files)
       reason = files.empty? ? 'it selects no examples' : QuorateRSpec.reason_to_run_whole
-      File.write(File.join(QuorateStep::OUT, 'seed'), RSpec.configuration.seed.to_s)
       QuorateStep.list(files, reason ? [reason] : [QuorateRSpec.reason_to_stay_together, 'together'])
       0
     end
@@ -219,5 +218,3 @@ end
 # An RSpec that a test starts must not load this file.
 ENV['SPEC_OPTS'] = ENV.delete('QUORATE_TEST_SPEC_OPTS').yield_self { |options| options unless options.to_s.empty? }
 RSpec::Core::Runner.prepend(QuorateRSpec::Runner)
-# Setting the seed in the usual way would turn shuffling on.
-RSpec.configuration.ordering_manager.instance_variable_set(:@seed, QuorateStep::SEED) if QuorateStep::SEED

@@ -63,6 +63,4 @@ module QuorateStep
   WHOLE = input('whole')
   # The files of the batch, or nil if this step lists them or runs whole.
   BATCH = input('batch')&.split("\n")
-  # The seed that all batches of the run use, or nil if this step is no batch.
-  SEED = input('seed')&.to_i
 end
