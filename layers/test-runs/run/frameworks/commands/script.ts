@@ -35,7 +35,7 @@ export function scriptFramework(request: FrameworkRequest, detect: Script['detec
       // shim.sh loads this observer into an RSpec that runs by itself.
       return { ...step, files: { ...step.files, ...observingRSpec(id) } };
     },
-    script: { id, detect, hasOtherSteps, lastStart, rereadsFailures: ONLY_FAILURES.test(text) },
+    script: { id, detect, hasOtherSteps, lastStart, mayStartRails, rereadsFailures: ONLY_FAILURES.test(text) },
     // Workers get a virtual environment only if the command uses it.
     installed: ENVIRONMENTS.filter((name) => words.includes(name) && isVirtualEnvironment(join(folder, name))),
     launchers: named.length > 0 ? named : findLaunchersOfProject(folder),
