@@ -513,6 +513,29 @@ test('RSpec in a script is retried away from a broken first worker', needs('rspe
   expect({ code: run.code, cases: run.cases }, run.printed).toEqual({ code: 0, cases: ['spec/a_spec.rb#a b passed'] });
 });
 
+test('a script with later steps is not repeated after a failed listing', needs('rspec'), async () => {
+  const files = { 'spec/a_spec.rb': 'end', run: `rspec; code=$?; echo uploaded >>${LOG}; exit $code` };
+  expect(await runScript(files, 'sh run')).toMatchObject({ code: 1, log: ['uploaded'] });
+});
+
+test.for(['rake spec', 'ruby bin/rspec', 'rake test'])(
+  '`%s` reports its cases',
+  needs('rspec', 'rails'),
+  async (command) => {
+    const files = {
+      Rakefile: `require 'rspec/core/rake_task'\nrequire 'rake/testtask'\nRSpec::Core::RakeTask.new\nRake::TestTask.new`,
+      'bin/rspec': `require 'rspec/core'\nRSpec::Core::Runner.invoke`,
+      'spec/a_spec.rb': `RSpec.describe('a') { it('b') { expect(ENV['RUBYOPT'].to_s).to eq('') }; it('c') {} }`,
+      'test/test_a.rb': `require 'minitest/autorun'\nclass A < Minitest::Test; def test_b; end; def test_c; end; end`,
+    };
+    const run = await expectAsAlone(files, `unset TEST; ${command} && echo deployed >>${LOG}; false`, []);
+    expect(
+      run.cases.filter((one) => one.endsWith(' passed')),
+      run.printed,
+    ).toHaveLength(2);
+  },
+);
+
 test('a start of pytest that only prints adds no case under xdist', needs('pytest'), async () => {
   const files = { 'test_a.py': 'def test_a(): pass', run: `${PYTEST} -n 2 --markers; ${PYTEST}` };
   expect((await runUnasked(files, 'sh run', ['--max-skipped', '0'])).code).toBe(0);
@@ -597,12 +620,14 @@ describe('what tests inherit from their script', () => {
     expect((await expectAsAlone(printing(command), script)).cases).toEqual(['test/a.js#a passed']);
   });
 
-  test.for(['mocha', PYTEST])('a file descriptor: %s', needs('mocha', 'pytest'), async (command) => {
+  test('divided tests get an unusual variable', async () => {
+    const check = `env['app.mode'] === 'strict'`;
     const files = {
-      'test/a.js': `it('a', () => { require('node:fs').writeSync(4, 'found\\n'); });`,
-      'test_a.py': `import os\ndef test_a(): os.write(4, b'found\\n')`,
+      'a.test.js': meeting('a', check),
+      'b.test.js': meeting('b', check),
+      run: `env app.mode=strict ${process.execPath} --test`,
     };
-    expect((await expectAsAlone(files, `${command} 4>>${LOG}`)).log).toContain('found');
+    expect((await runScript(files, 'sh run')).cases).toEqual(['a.test.js#a passed', 'b.test.js#b passed']);
   });
 });
 

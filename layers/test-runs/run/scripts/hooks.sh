@@ -49,11 +49,12 @@ quorate_stop_left_processes() {
   for _file in "$1/$2"/group-*; do rm "$_file" && kill -KILL "-${_file##*-}"; done 2>/dev/null
 }
 
-# `quorate_run_in_place STARTS ID FILE` runs a file of the step in a process group of its own, so that the processes
-# that it leaves live as long as the script. Without `setsid`, they end with the step.
-quorate_run_in_place() {
-  set -- "$QUORATE_TEST_IN/in-place.sh" "$_work" "$QUORATE_TEST_IN/$3" "$_work/$1/$2" "$_work/$1/running"
-  command -v setsid >/dev/null || exec /bin/sh "$1" "$2" "$3" "$4"
+# `quorate_run_step STARTS ID FILE PLACEMENT` runs a file of the step. With `inPlace`, it gets a process group of its own,
+# so that the processes that it leaves live as long as the script. Otherwise, or without `setsid`, they end with the step.
+quorate_run_step() {
+  _placement=$4
+  set -- "$QUORATE_TEST_IN/start-step.sh" "$_work" "$QUORATE_TEST_IN/$3" "$_work/$1/$2" "$_work/$1/running"
+  { [ "$_placement" = inPlace ] && command -v setsid >/dev/null; } || exec /bin/sh "$1" "$2" "$3" "$4"
   mkfifo "$QUORATE_TEST_IN/ended" || exit
   # A FIFO that is open for writing can be opened for reading without a wait.
   exec 5<>"$QUORATE_TEST_IN/ended" 7<>"$5"

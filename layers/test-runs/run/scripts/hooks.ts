@@ -31,7 +31,7 @@ const SHIMS = [
 /** The exit code of ask.sh if the framework should run its tests itself. */
 const RUN = 200;
 
-const IN_PLACE = readFileSync(new URL('../frameworks/plugins/in-place.sh', import.meta.url), 'utf8');
+const START_STEP = readFileSync(new URL('../frameworks/plugins/start-step.sh', import.meta.url), 'utf8');
 const STEP_FILE = 'step.sh';
 
 /** What an intercepted process does: it runs its tests itself, or ends with this exit code. */
@@ -67,27 +67,32 @@ export function answering(starts: string, id: string, answer: StartAnswer): stri
   return `echo ${code === 'run' ? RUN : code} 1<>${starts}/${quote(id)}/answer`;
 }
 
-/** Returns a step that runs another in the place of a start, so that later steps find the processes that it leaves. */
-export function inPlaceOf(step: TestStep, starts: string, id: string): TestStep {
-  const files = { ...step.files, [STEP_FILE]: step.script, 'in-place.sh': IN_PLACE };
-  return { ...step, script: `quorate_run_in_place ${starts} ${quote(id)} ${STEP_FILE}`, files };
-}
-
-/** Returns a script that kills the processes that the steps of `inPlaceOf` have left. */
-export function stoppingLeftProcesses(starts: string, id: string): string {
-  return `${FUNCTIONS}\nquorate_stop_left_processes ${starts} ${quote(id)}`;
-}
-
 /**
- * Returns the first lines of a step that runs in the folder of a start, with its limits, and with only its variables.
+ * Returns a step that runs another in the folder of a start, with its limits, and with only its variables.
  * @param folder the start's folder, relative to the root of the project
+ * @param placement with `inPlace`, later steps of the script find the processes that the step leaves
  */
-export function enteringStart(starts: string, id: string, folder: string): string {
-  return [
+export function asStepOfStart(
+  step: TestStep,
+  {
+    starts,
+    id,
+    folder,
+    placement,
+  }: Readonly<Record<'starts' | 'id' | 'folder', string>> & { readonly placement: 'inPlace' | 'divided' },
+): TestStep {
+  const script = [
     FUNCTIONS,
     `cd "$_work"/${PROJECT}/${quote(folder)} || exit`,
     'quorate_clear_variables',
     `. "$_work"/${starts}/${quote(id)}/variables`,
     `export QUORATE_TEST_IN_SCRIPT="$_work"/${starts}/context`,
+    `quorate_run_step ${starts} ${quote(id)} ${STEP_FILE} ${placement}`,
   ].join('\n');
+  return { ...step, script, files: { ...step.files, [STEP_FILE]: step.script, 'start-step.sh': START_STEP } };
+}
+
+/** Returns a script that kills the processes that the steps in the place of a start have left. */
+export function stoppingLeftProcesses(starts: string, id: string): string {
+  return `${FUNCTIONS}\nquorate_stop_left_processes ${starts} ${quote(id)}`;
 }

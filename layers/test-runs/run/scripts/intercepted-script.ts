@@ -11,8 +11,7 @@ import { type FinishedStep, type StepControl, withMethods, WorkerLost, type Work
 import {
   type StartAnswer,
   answering,
-  enteringStart,
-  inPlaceOf,
+  asStepOfStart,
   printingActivity,
   printingRequests,
   stoppingLeftProcesses,
@@ -154,12 +153,12 @@ export class InterceptedScript {
     const activity = await readActivity();
     const location = { folder: start.folder ?? '.', scope };
     const branch = await this.#copy.branch(location, signal).catch(failScriptIfLost);
-    const placed = (step: TestStep): TestStep => (isInPlace ? inPlaceOf(step, this.#starts, start.id) : step);
-    const translate = ({ script, files = {}, ...step }: TestStep): TestStep => ({
-      ...step,
-      script: `${enteringStart(this.#starts, start.id, location.folder)}\n${start.onWorker(script)}`,
-      files: Object.fromEntries(Object.entries(files).map(([name, text]) => [name, start.onWorker(text)])),
-    });
+    const place = { starts: this.#starts, id: start.id, folder: location.folder };
+    const translate = ({ script, files = {}, ...step }: TestStep): TestStep => {
+      const own = Object.entries(files).map(([name, text]) => [name, start.onWorker(text)] as const);
+      const onWorker = { ...step, script: start.onWorker(script), files: Object.fromEntries(own) };
+      return asStepOfStart(onWorker, { ...place, placement: isInPlace ? 'inPlace' : 'divided' });
+    };
     const failed = this.#failed.signal;
     const copy = this.#copy;
     return withMethods(branch, {
@@ -167,9 +166,7 @@ export class InterceptedScript {
       async run(step, folder, control) {
         failed.throwIfAborted();
         const stop = AbortSignal.any([control.signal, failed]);
-        const ran = await branch
-          .run(translate(placed(step)), folder, { ...control, signal: stop })
-          .catch(failScriptIfLost);
+        const ran = await branch.run(translate(step), folder, { ...control, signal: stop }).catch(failScriptIfLost);
         failed.throwIfAborted();
         return ran;
       },

@@ -222,10 +222,10 @@ export class ScriptRun implements AsyncDisposable {
 
   /** Keeps a script from being retried if a framework has passed its tests itself, and another step has failed. */
   async #asWhole(ran: FinishedStep): Promise<FinishedStep> {
-    const { hasOtherSteps, mayStartRails } = this.#options.script;
+    const { hasOtherSteps, observesRuby } = this.#options.script;
     if (!hasOtherSteps || !ran.exitCode) return ran;
     const cases = await this.#undividedCases(ran);
-    if (!this.#hasRefusals && !(mayStartRails && cases.length > 0)) return ran;
+    if (!this.#hasRefusals && !(observesRuby && cases.length > 0)) return ran;
     if (this.#hasNoTests) {
       this.#state = 'settled';
       this.#settledEnd = { exitCode: ran.exitCode, output: ran.output };
@@ -257,12 +257,13 @@ export class ScriptRun implements AsyncDisposable {
     const { exitCode } = ran;
     const decisions = await Promise.all(this.#decisions.values());
     const refusals = decisions.flatMap(({ notDivided }) => notDivided ?? []);
-    const reason = exitCode === 0 ? NO_FRAMEWORK : 'it has failed before starting any known framework';
+    const cases = await this.#undividedCases(ran);
+    const reason =
+      exitCode === 0 || cases.length > 0 ? NO_FRAMEWORK : 'it has failed before starting any known framework';
     if (refusals.length === 0) this.#notify(notDividedNotice(this.#options.script.id, reason));
     this.#hasRefusals = refusals.length > 0;
     this.#hasNoTests = refusals.length > 0 && refusals.every((notDivided) => notDivided instanceof NoTests);
     const failedListing = refusals.some((one) => one instanceof ListingFailed);
-    const cases = await this.#undividedCases(ran);
     const hasFailedTests = exitCode !== 0 && (cases.length === 0 || cases.some(isFailed));
     if (failedListing && hasFailedTests && this.#mayUseOtherWorker()) {
       // The next attempt lists the tests again, so that filters and the quarantine apply if it gets a healthy worker.
@@ -276,11 +277,11 @@ export class ScriptRun implements AsyncDisposable {
     this.#becomesUndivided.resolve();
   }
 
-  /** Returns whether the script may be retried on a further worker, which runs all of its steps. */
+  /** Returns whether the script may be retried on a further worker, which would repeat any step after the tests. */
   #mayUseOtherWorker(): boolean {
     const { context, script, slots } = this.#options;
     const { strategies, workers } = context.settings;
-    const isAllowed = !script.hasOtherSteps || hasConsent(workers);
+    const isAllowed = !script.hasOtherSteps || (hasConsent(workers) && script.lastStart !== null);
     return isAllowed && slots.length > 1 && strategies.retries !== 0 && strategies.repetition === undefined;
   }
 

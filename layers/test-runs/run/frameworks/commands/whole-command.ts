@@ -24,7 +24,7 @@ const FUNCTIONS = shellCode(readFileSync(new URL('./whole-command.sh', import.me
 export const ASKS_FOR_UPDATE =
   /\s(--snapshot-update|--update-?[sS]napshots?|--test-update-snapshots)\b|\b(jest|vitest|ava)\b.*\s(-u|--update)\b/;
 /** Matches a script that gives a variable a default, which would not apply once an observer has set the variable. */
-const defaultOf = (name: string): RegExp =>
+export const defaultOf = (name: string): RegExp =>
   new RegExp(
     String.raw`${name}\s*\?=|\{${name}:?[-=?][^}]|((-z|! -[nv]) +"?\$?\{?|ifndef +)${name}\b|${name}\}?" *\]+ *\|\|`,
   );

@@ -128,19 +128,6 @@ print_limits() {
   echo '} 2>/dev/null'
 }
 
-# Prints a command that opens the files of the waiting process again, under the same descriptors. Only Linux shows them.
-print_descriptors() {
-  QUOTING_STYLE=literal ls -l "/proc/$PPID/fd/" | while read -r _mode _rest; do
-    _number=${_rest%% -> *}
-    _number=${_number##* }
-    case $_number:${_rest#* -> } in [012]:* | *:/dev/* | *:/proc/* | *:"$_starts"/*) continue ;; *:/*) ;; *) continue ;; esac
-    # Opening a FIFO in only one direction could block.
-    [ ! -p "/proc/$PPID/fd/$_number" ] || _mode=fifo
-    case $_mode in l?w*) _how='>>' ;; lr*) _how='<' ;; *) _how='<>' ;; esac
-    printf 'exec %s%s/proc/%s/fd/%s; ' "$_number" "$_how" "$PPID" "$_number"
-  done
-} 2>/dev/null
-
 # Prints as quoted words the exported functions of the waiting process, and its variables whose names a shell cannot
 # have. Those of package managers are left out, because they only copy their settings and manifests.
 print_unusual_variables() {
@@ -158,12 +145,10 @@ without() {
 PATH=$(without "$PATH" "$_starts/bin:")
 NODE_OPTIONS=$(without "$NODE_OPTIONS" "--require \"$_inputs/node_modules/preload.cjs\"")
 PYTHONPATH=$(without "$(without "$PYTHONPATH" "$_inputs:")" "$_inputs")
-RUBYOPT=$(without "$(without "$RUBYOPT" ' -rquorate_rails')" " -r$_inputs/quorate_rails")
-RUBYLIB=$(without "$(without "$RUBYLIB" "$_inputs:")" "$_inputs")
+RUBYOPT=$(without "$RUBYOPT" " -r$_inputs/quorate_observe")
 case $NODE_OPTIONS in *[!' ']*) ;; *) unset NODE_OPTIONS ;; esac
 [ -n "$PYTHONPATH" ] || unset PYTHONPATH
 [ -n "$RUBYOPT" ] || unset RUBYOPT
-[ -n "$RUBYLIB" ] || unset RUBYLIB
 unset QUORATE_TEST_STARTS QUORATE_TEST_IN QUORATE_TEST_OUT QUORATE_TEST_BUILD QUORATE_TEST_PYTHON
 
 _id=$$
@@ -173,7 +158,6 @@ mkdir -m 700 "$_own" && mkfifo "$_own/answer" || exit 200
 exec 8<>"$_own/answer"
 { echo "umask $(umask)" && print_limits && export -p; } >"$_own/variables" || exit 200
 list_callers >"$_own/callers"
-print_descriptors >"$_own/descriptors"
 print_unusual_variables >"$_own/unusual"
 _engine=$(cat "$_starts/engine" 2>/dev/null)
 _company=alone

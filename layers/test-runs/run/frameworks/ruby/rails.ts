@@ -1,23 +1,17 @@
 import { readFileSync } from 'node:fs';
-import type { Framework, FrameworkRequest, TestStep } from '../common/framework.ts';
+import type { Framework, FrameworkRequest } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
 import { NotDivided, type Observer } from '../common/not-divided.ts';
 import { readList, readResults } from '../common/plugin-events.ts';
 import { readStepLines } from '../common/step-files.ts';
 import { batchFile, findRubyProgram, STEP_MODULE } from './ruby.ts';
 
-const PLUGIN = {
+export const RAILS_PLUGIN = {
   ...STEP_MODULE,
   'quorate_rails.rb': readFileSync(new URL('../plugins/ruby/quorate_rails.rb', import.meta.url), 'utf8'),
 };
-/**
- * A script that loads the plugin. RUBYOPT cannot name a path with blanks, but RUBYLIB may be replaced by a step. Spring
- * is turned off, because its server would run the tests without the plugin.
- */
-const REQUIRE_PLUGIN = `case $QUORATE_TEST_IN in
-*[[:space:]]*) export RUBYLIB="$QUORATE_TEST_IN\${RUBYLIB:+:$RUBYLIB}" RUBYOPT="$RUBYOPT -rquorate_rails" ;;
-*) export RUBYOPT="$RUBYOPT -r$QUORATE_TEST_IN/quorate_rails" ;;
-esac
+/** A script that loads the plugin. Spring is turned off, because its server would run the tests without the plugin. */
+const REQUIRE_PLUGIN = `export RUBYLIB="$QUORATE_TEST_IN\${RUBYLIB:+:$RUBYLIB}" RUBYOPT="$RUBYOPT -rquorate_rails"
 export DISABLE_SPRING=1`;
 
 /** The commands of Rails that only run tests. `test:db` is none, because it also resets the database. */
@@ -27,16 +21,11 @@ const TASK = /^(?:test$|\w+:[a-z])/;
 const NEEDS_CONSENT = 'workers may share more than a database; --workers N divides it';
 
 const OBSERVER: Observer = {
-  step: (command, whole) => observingRails({ script: shellWords(command) }, whole),
+  step: (command, whole) => ({
+    script: `${REQUIRE_PLUGIN}\n${shellWords(command)}`,
+    files: { ...RAILS_PLUGIN, whole },
+  }),
 };
-
-/**
- * Adds to the step of a script what makes Rails report its cases.
- * @param whole the id of the script
- */
-export function observingRails({ script, files, ...step }: TestStep, whole: string): TestStep {
-  return { ...step, script: `${REQUIRE_PLUGIN}\n${script}`, files: { ...files, ...PLUGIN, whole } };
-}
 
 /**
  * Returns the framework for the Minitest tests of Rails, or null for any other command. They are divided into files,
@@ -56,7 +45,7 @@ export async function detectRails(request: FrameworkRequest): Promise<Framework 
     name: 'rails',
     startupMs: 3000,
     sharesProcess: true,
-    list: { script, files: { ...PLUGIN, ...(split === 'file' && { split }) } },
+    list: { script, files: { ...RAILS_PLUGIN, ...(split === 'file' && { split }) } },
     async readList(result) {
       const [note] = await Array.fromAsync(readStepLines(result, 'notes'));
       // Filters and the quarantine need the list, so with them the files stay in one process instead of running whole.
@@ -70,7 +59,7 @@ export async function detectRails(request: FrameworkRequest): Promise<Framework 
     configured: () => ({ notices: reasonToStay ? [`all tests run on one worker, because ${reasonToStay}`] : [] }),
     run: (tests) => ({
       script,
-      files: { ...PLUGIN, ...batchFile(tests), ...(reasonToStay === undefined && { divides: '' }) },
+      files: { ...RAILS_PLUGIN, ...batchFile(tests), ...(reasonToStay === undefined && { divides: '' }) },
     }),
     readResults,
   };

@@ -1,8 +1,5 @@
 # frozen_string_literal: true
 
-# A script may pass on RUBYOPT without our other variables.
-return unless ENV.key?('QUORATE_TEST_OUT')
-
 require_relative 'quorate_step'
 
 # Lets Rails load its tests as usual, and then lists their files, runs those of one batch, or observes all. Ruby loads
@@ -61,7 +58,7 @@ module QuorateRails
     end
 
     def hide_plugin
-      ENV['RUBYOPT'] &&= ENV['RUBYOPT'].sub(/ ?-r\S*quorate_rails\b/, '')
+      ENV['RUBYOPT'] &&= ENV['RUBYOPT'].sub(/ ?-r\S*quorate_(?:rails|observe)\b/, '')
       ENV['RUBYLIB'] &&= (ENV['RUBYLIB'].split(':') - [QuorateStep::IN]).join(':')
     end
 
@@ -73,7 +70,7 @@ module QuorateRails
 
     def file_of(test_class)
       first_test = test_class.instance_method(test_class.runnable_methods.min)
-      QuorateStep.path_in_project(defining_file(test_class) || first_test.source_location.first)
+      QuorateStep.path_in_project(defining_file(test_class) || first_test.source_location&.first.to_s)
     end
 
     # Returns the file that defines a class, or nil if it is no constant, like the classes that `describe` creates.
@@ -225,10 +222,14 @@ module QuorateRails
   end
 end
 
-# Requiring Minitest here could activate another version than Bundler would choose, so this waits for its definition.
-TracePoint.new(:class) do |point|
-  next unless Module.instance_method(:name).bind(point.self).call == 'Minitest'
+if defined?(Minitest)
+  Minitest.singleton_class.prepend(QuorateRails::Hooks)
+else
+  # Requiring Minitest here could activate another version than Bundler would choose, so this waits for its definition.
+  TracePoint.new(:class) do |point|
+    next unless Module.instance_method(:name).bind(point.self).call == 'Minitest'
 
-  point.self.singleton_class.prepend(QuorateRails::Hooks)
-  point.disable
-end.enable
+    point.self.singleton_class.prepend(QuorateRails::Hooks)
+    point.disable
+  end.enable
+end

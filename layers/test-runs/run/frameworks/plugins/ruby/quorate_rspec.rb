@@ -216,5 +216,7 @@ module QuorateRSpec
 end
 
 # An RSpec that a test starts must not load this file.
-ENV['SPEC_OPTS'] = ENV.delete('QUORATE_TEST_SPEC_OPTS').yield_self { |options| options unless options.to_s.empty? }
+if ENV.key?('QUORATE_TEST_SPEC_OPTS')
+  ENV['SPEC_OPTS'] = ENV.delete('QUORATE_TEST_SPEC_OPTS').yield_self { |options| options unless options.empty? }
+end
 RSpec::Core::Runner.prepend(QuorateRSpec::Runner)

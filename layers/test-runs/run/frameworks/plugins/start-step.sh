@@ -1,6 +1,6 @@
-# Runs the script of a step in the place of a start. See `quorate_run_in_place` in ../../scripts/hooks.sh.
+# Runs the script of a step for the tests of a start. See `quorate_run_step` in ../../scripts/hooks.sh.
 #
-# Usage: sh in-place.sh WORK SCRIPT START [own-group]
+# Usage: sh start-step.sh WORK SCRIPT START [own-group]
 # START is the folder that ask.sh has filled. With `own-group`, this shell leads a process group. Descriptor 6 then gets
 # a line if the step ends by itself, and descriptor 8 closes when the user's script ends.
 # shellcheck disable=SC1090 # The script is that of the step.
@@ -22,9 +22,10 @@ if [ -n "$4" ]; then
   exec >"$QUORATE_TEST_IN/printed" 2>&1
 fi
 _script=$2
-if { [ -s "$3/descriptors" ] || [ -s "$3/unusual" ]; } && command -v bash >/dev/null; then
+if [ -s "$3/unusual" ] && command -v bash >/dev/null; then
   # Only bash passes all of these on. With -p, it neither runs the user's BASH_ENV nor uses the functions itself.
-  _run="$(cat "$3/descriptors")"'_work=$1 _script=$2; set --; . "$_script"'
+  # shellcheck disable=SC2016,SC2034 # `eval` reads the variable, and bash expands it.
+  _run='_work=$1 _script=$2; set --; . "$_script"'
   eval "exec env -- $(cat "$3/unusual")"' bash -p -c "$_run" sh "$_work" "$_script"'
 fi
 set --
