@@ -614,6 +614,11 @@ describe('what tests inherit from their script', () => {
 
   test.for([
     ['an exported function', 'greet', `bash -c 'greet() { echo hello; }; export -f greet; mocha'`],
+    [
+      'SHELLOPTS beside a function',
+      'printenv SHELLOPTS',
+      `bash -ec 'greet() { :; }; export -f greet; export SHELLOPTS; mocha'`,
+    ],
     ['an unusual variable', 'printenv DRY-RUN', 'env DRY-RUN=yes mocha'],
     ['the priority', 'nice', 'nice -n 3 mocha'],
   ] as const)('%s', needs('mocha'), async ([, command, script]) => {

@@ -176,14 +176,21 @@ export function observerOf(tool: JavaTool): Observer {
   };
 }
 
-/** Returns a test for each listed class, whose group is its module. Classes with the same name are one test. */
+/** Returns a test for each listed class, whose group is its module. */
 export async function readClasses(result: TestStepResult): Promise<readonly Test[]> {
   const classes = (await listedLines(result)).flatMap((file) => {
     const moduleEnd = Math.max(file.indexOf('/src/'), 0);
     const suite = TEST_SOURCE.exec(file.slice(moduleEnd))?.groups?.['path']?.replaceAll('/', '.') ?? '';
     return suite === '' ? [] : [{ id: suite, suite, name: null, group: file.slice(0, moduleEnd) }];
   });
-  return [...new Map(classes.map((test) => [test.id, test])).values()];
+  // Classes with the same name are one test. It has no single module, whose quarantine would excuse the others too.
+  return Array.from(
+    Map.groupBy(classes, ({ id }) => id),
+    ([id, same]) => {
+      const [group = '.', other] = new Set(same.map((test) => test.group));
+      return { id, suite: id, name: null, group: other === undefined ? group : '.' };
+    },
+  );
 }
 
 function formatSelection(batch: readonly Test[], listed: readonly Test[]): string {

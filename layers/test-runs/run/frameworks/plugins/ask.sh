@@ -105,6 +105,8 @@ find_wrapper() {
   case $(cat "/proc/$PPID/comm" 2>/dev/null) in
     memcheck-* | helgrind-* | drd-* | massif-* | callgrind-*) echo valgrind && return ;;
   esac
+  # Passing on the unusual variables needs bash, which would replace this one.
+  if [ -s "$_own/unusual" ] && env | grep -q '^SHELLOPTS='; then echo SHELLOPTS && return; fi
   # A later step may check what `time` has written to a file.
   for _process in $(list_callers); do
     if [ "$(cat "/proc/$_process/comm")" = time ] && tr '\0' ' ' <"/proc/$_process/cmdline" | grep -qE ' (-[a-z]*o|--output)'; then

@@ -14,7 +14,7 @@ esac`;
 
 /** Returns whether a folder or one of its subfolders is a project of Ruby. */
 export function hasRubyProject(folder: string): boolean {
-  return globSync(['{Gemfile,Rakefile,.rspec}', '*/{Gemfile,Rakefile,.rspec}'], { cwd: folder }).length > 0;
+  return globSync('{,*/}{Gemfile,Rakefile,.rspec,bin/rails,bin/rspec}', { cwd: folder }).length > 0;
 }
 
 /**

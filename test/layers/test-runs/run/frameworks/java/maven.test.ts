@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { readClasses } from '../../../../../../layers/test-runs/run/frameworks/java/java-suite.ts';
 import { detectMaven } from '../../../../../../layers/test-runs/run/frameworks/java/maven.ts';
 import { judge } from '../../../../../../src/testing/verdicts.ts';
 import { casesOf, recorded, requestFor } from '../open-suite.ts';
@@ -28,6 +29,16 @@ test('gives the classes that are not listed to exactly one batch', async () => {
   const { maven, tests } = await open();
   const selections = [tests.slice(0, 1), tests.slice(1), tests].map((batch) => maven.run(batch).files?.['classes']);
   expect(selections).toEqual(['only\np.A', 'except\np.A', 'except']);
+});
+
+test('gives no module to a class that several have, so that the quarantine of one does not excuse it', async () => {
+  const list = ['./app/src/test/java/p/A.java', './core/src/test/java/p/A.java', './core/src/test/java/p/B.java'].join(
+    '\n',
+  );
+  expect(await readClasses(await recorded(0, { list }))).toMatchObject([
+    { id: 'p.A', group: '.' },
+    { id: 'p.B', group: './core' },
+  ]);
 });
 
 test('assigns reports to their classes', async () => {
