@@ -29,10 +29,11 @@ export function judge(
   const common = { test: test.id, pool };
   if (runs.length === 0)
     return [{ ...common, suite: test.suite, name: test.name ?? test.id, verdict: 'notRun', attempts: [] }];
+  const isExcusable = (one: CaseResult): boolean => one.status === 'failed' && rules.isQuarantined(test, one);
   const byName = runs.map((run) => ({
     run,
     cases: new Map(
-      numberRepeated(namedAsBefore(run.cases, runs[0]?.cases ?? [])).map((testCase) => [
+      numberRepeated(namedAsBefore(run.cases, runs[0]?.cases ?? [], isExcusable)).map((testCase) => [
         qualifiedName(testCase),
         testCase,
       ]),
@@ -79,16 +80,23 @@ function ownerOf({ suite, name, origin, outside }: CaseResult, test: Test): Test
 
 /**
  * Gives renamed cases the names that they had before, because a case whose name differs in each run would count once
- * for each. A case is recognised by its position, but only if its status is the same, so that no other case can excuse
- * its failure.
+ * for each. A case is recognised by its position, but only if its status and its quarantine are the same, so that no
+ * other case can excuse its failure.
  */
-function namedAsBefore(cases: readonly CaseResult[], before: readonly CaseResult[]): readonly CaseResult[] {
+function namedAsBefore(
+  cases: readonly CaseResult[],
+  before: readonly CaseResult[],
+  isExcusable: (one: CaseResult) => boolean,
+): readonly CaseResult[] {
   if (cases === before || cases.length !== before.length) return cases;
   const common = new Set(cases.map(qualifiedName)).intersection(new Set(before.map(qualifiedName)));
   return cases.map((current, index) => {
     const old = before[index] ?? current;
     const isRenamed = [current, old].every((either) => !either.outside && !common.has(qualifiedName(either)));
-    return isRenamed && old.suite === current.suite && old.status === current.status
+    return isRenamed &&
+      old.suite === current.suite &&
+      old.status === current.status &&
+      isExcusable(old) === isExcusable(current)
       ? { ...current, name: old.name }
       : current;
   });

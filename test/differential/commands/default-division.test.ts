@@ -81,3 +81,26 @@ test('the quarantine excuses the crash of a test that is named like its file', n
   const run = await runUnasked(files, `${PYTHON} -m pytest`, ['--quarantine', known, '--retries', '0']);
   expect(run.code, run.printed).toBe(0);
 });
+
+test('a failure that follows a quarantined subtest of Go is not taken for that', needs('go'), async () => {
+  const known = join((await projectFolder({ known: 'm#TestA/known' })).path, 'known');
+  const steps = `for _, name := range []string{"known", "real"} { if !t.Run(name, func(t *testing.T) { t.Fail() }) { return } }`;
+  const files = {
+    'go.mod': 'module m',
+    'm_test.go': `package m\nimport "testing"\nfunc TestA(t *testing.T) { ${steps} }`,
+  };
+  const run = await runUnasked(files, 'go test ./...', ['--quarantine', known, '--retries', '0']);
+  expect(run.cases, run.printed).toContain('m#TestA/real failed');
+  expect(run.code).toBe(1);
+});
+
+test('RSpec runs the files that a quarantined failure has made it leave out', needs('rspec'), async () => {
+  const known = join((await projectFolder({ known: 'spec/a_spec.rb' })).path, 'known');
+  const files = {
+    'spec/a_spec.rb': `RSpec.describe('a') { it('stops') { RSpec.world.wants_to_quit = true; raise } }`,
+    'spec/b_spec.rb': `RSpec.describe('b') { it('fails') { raise } }`,
+    run: 'true && rspec',
+  };
+  const run = await runUnasked(files, 'sh run', ['--quarantine', known, '--retries', '0']);
+  expect(run.code, run.printed).toBe(1);
+});

@@ -54,14 +54,15 @@ def absent(session): session.skip("not here")
   });
 });
 
-test('the output of another nox does not excuse a session', needs('nox'), async () => {
+test('the output of another nox neither excuses nor fails a session', needs('nox'), async () => {
   const noxfile = `import nox, os
 @nox.session(python=False)
 def flaky(session): os.path.exists(os.environ['SHARED'] + '/tried') or session.error(os.mkdir(os.environ['SHARED'] + '/tried'))
 @nox.session(python=False)
 def tests(session): session.error('broken')
 @nox.session(python=False)
-def inner(session): session.log('Session tests was successful.')`;
+def inner(session):
+    for line in ('Running session tests', 'Session tests was successful.', 'Running session inner', 'Session inner failed.'): session.log(line)`;
   const run = await runUnasked({ 'noxfile.py': noxfile }, 'nox');
   expect(run.cases, run.printed).toEqual(['flaky#flaky flaky', 'inner#inner passed', 'tests#tests failed']);
 });

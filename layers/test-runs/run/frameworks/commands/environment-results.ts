@@ -22,8 +22,13 @@ export interface EnvironmentEnd {
 export interface EnvironmentLog {
   /** Returns whether a line shows that the following output is that of an environment. */
   isStart(line: string, name: string): boolean;
-  /** Returns the end of an environment if a line states it, and replaces what an earlier line has stated. */
-  readEnd(line: string, name: string, earlier?: EnvironmentEnd): EnvironmentEnd | undefined;
+  /** Returns the end of an environment if a line states it. */
+  readEnd(line: string, name: string): EnvironmentEnd | undefined;
+  /**
+   * Whether the last lines state all ends again, and so correct those of a tool that an environment has started.
+   * Otherwise each environment has one start and one end, and whatever is between them is its output.
+   */
+  readonly hasSummary: boolean;
 }
 
 /** What the output shows about one environment. */
@@ -103,12 +108,20 @@ async function readSections(
   const sections = new Map<string, Section>();
   const sectionOf = (id: string): Section => sections.getOrInsertComputed(id, () => ({ lines: [] }));
   let current: Section | undefined;
+  // How many starts of the current environment lack their end.
+  let depth = 0;
   for await (const raw of readStepLines(step, 'command.log')) {
     const line = stripVTControlCharacters(raw);
     for (const { id } of tests.filter((test) => line.includes(test.id))) {
-      if (log.isStart(line, id)) current = sectionOf(id);
-      const end = log.readEnd(line, id, sections.get(id)?.end);
-      if (end !== undefined) sectionOf(id).end = end;
+      if (depth > 0 && sections.get(id) !== current) continue;
+      if (log.isStart(line, id)) {
+        current = sectionOf(id);
+        if (!log.hasSummary) depth += 1;
+      }
+      const end = log.readEnd(line, id);
+      if (end === undefined) continue;
+      depth = Math.max(depth - 1, 0);
+      if (depth === 0) sectionOf(id).end = end;
     }
     current?.lines.push(line);
     if (current?.lines.length === 2 * KEPT_LINES) current.lines.splice(0, KEPT_LINES);

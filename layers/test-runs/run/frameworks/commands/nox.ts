@@ -58,12 +58,11 @@ export function detectNox(request: FrameworkRequest): Framework | null {
     run: (names) => nox(...(names ? ['-s', ...names] : args.selecting)),
     isStart: (line, name) => line.endsWith(`nox > Running session ${name}`),
     readEnd,
+    hasSummary: false,
   });
 }
 
-function readEnd(line: string, name: string, earlier?: EnvironmentEnd): EnvironmentEnd | undefined {
-  // A later session may start another nox, which has a session with the same name.
-  if (earlier?.status === 'failed') return undefined;
+function readEnd(line: string, name: string): EnvironmentEnd | undefined {
   // The line may continue one that the last command has left open.
   const rest = textAfter(line, `nox > Session ${name} `) ?? '';
   const message = `Session ${name} ${rest}`;

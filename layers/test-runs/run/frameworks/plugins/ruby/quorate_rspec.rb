@@ -74,6 +74,9 @@ module QuorateRSpec
 
     # Runs the block for a part of a file, and returns its result.
     def record(file, is_last)
+      # A file that RSpec leaves out after a failure must get no result, or a quarantine of that failure would hide it.
+      return false if RSpec.world.wants_to_quit && !@setup_error && !@files.key?(file)
+
       @file = file
       own = @files[file] ||= { ms: 0, cases: @setup_error ? [failed_setup] : [] }
       @cases = own[:cases]
@@ -178,21 +181,18 @@ module QuorateRSpec
 
       RSpec.configuration.reporter.register_listener(LISTENER, *Listener::NOTIFICATIONS)
       [$stdout, $stderr].each { |stream| stream.singleton_class.prepend(Stream) }
-      super(ENV.key?('QUORATE_TEST_IN_PLACE') ? in_own_order(selected, files) : in_order_of_batch(files))
+      super(parts_of_batch(selected, files))
     end
 
     private
 
-    def in_own_order(groups, files)
+    # Returns the groups of the batch in the order of RSpec, which may alternate between files.
+    def parts_of_batch(groups, files)
       wanted = files.slice(*QuorateStep::BATCH)
       groups.flat_map do |group|
         file = QuorateRSpec.file_of(group)
-        wanted.key?(file) ? [FileGroups.new(file, [group], group.equal?(wanted[file].last))] : []
+        wanted.key?(file) ? [FilePart.new(file, group, group.equal?(wanted[file].last))] : []
       end
-    end
-
-    def in_order_of_batch(files)
-      (QuorateStep::BATCH & files.keys).map { |file| FileGroups.new(file, files[file], true) }
     end
 
     # Lists the files, and returns the exit code.
@@ -203,14 +203,14 @@ module QuorateRSpec
     end
   end
 
-  # Groups of one file, which RSpec counts and runs like a single group.
-  FileGroups = Struct.new(:file, :groups, :is_last) do
+  # A top-level group that reports to its file.
+  FilePart = Struct.new(:file, :group, :is_last) do
     def descendants
-      groups.flat_map(&:descendants)
+      group.descendants
     end
 
     def run(reporter)
-      LISTENER.record(file, is_last) { groups.map { |group| group.run(reporter) }.all? }
+      LISTENER.record(file, is_last) { group.run(reporter) }
     end
   end
 end
