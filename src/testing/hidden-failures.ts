@@ -63,7 +63,10 @@ export function failingInTurns(members: readonly TaskMember[], rules: VerdictRul
   });
 }
 
-/** Returns the batches in which the flaky cases of a test have passed, and those in which one has not, and is not quarantined. */
+/**
+ * Returns the batches in which a flaky case of a test has passed, and those in which one without a quarantine has
+ * failed or was skipped.
+ */
 function flakyFailuresOf(
   { test, runs }: TaskMember,
   rules: VerdictRules,

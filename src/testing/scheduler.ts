@@ -1,5 +1,5 @@
-import { shorten } from '../base/text.ts';
 import { assert } from '../base/errors.ts';
+import { shorten } from '../base/text.ts';
 import { type BatchOutcome, resultsOf, withNoteOnNeighbours } from './batch-outcome.ts';
 import { DividedFailures } from './divided-failures.ts';
 import { failingInTurns, noteEvidence, unconfirmedMembers } from './hidden-failures.ts';

@@ -36,7 +36,7 @@ function scriptOf(seed: number): string {
       `! ${command}`,
       `(ulimit -n 200; ${command})`,
       `timeout 600 ${command}`,
-      `${command} | grep -c ok >>${LOG}`,
+      `${command} | grep -c 'pass 1$' >>${LOG}`,
     );
   };
   const step = (): string =>

@@ -528,13 +528,25 @@ test.for(['rake spec', 'ruby bin/rspec', 'rake test'])(
       'spec/a_spec.rb': `RSpec.describe('a') { it('b') { expect(ENV['RUBYOPT'].to_s).to eq('') }; it('c') {} }`,
       'test/test_a.rb': `require 'minitest/autorun'\nclass A < Minitest::Test; def test_b; end; def test_c; end; end`,
     };
-    const run = await expectAsAlone(files, `unset TEST; ${command} && echo deployed >>${LOG}; false`, []);
+    const run = await expectAsAlone(files, `unset TEST; ${command} && echo deployed >>${LOG}; false`);
     expect(
       run.cases.filter((one) => one.endsWith(' passed')),
       run.printed,
     ).toHaveLength(2);
   },
 );
+
+test.for([
+  'ENV.clear; require "minitest/autorun"; class A < Minitest::Test; def test_a; end; end',
+  'require "minitest/autorun"; class A < Minitest::Test; def self.runnable_methods = ["a"]; def method_missing(*) = pass; end',
+])('observing Minitest does not fail `%s`', needs('rails'), async (source) => {
+  expect((await expectAsAlone({ Gemfile: '', 'a.rb': source }, 'ruby a.rb')).code).toBe(0);
+});
+
+test('a default that a Rakefile gives RUBYOPT applies', needs('rails'), async () => {
+  const Rakefile = `ENV['RUBYOPT'] ||= '--enable-frozen-string-literal'\ntask(:default) { ruby '-e', '"a" << "b"' }`;
+  expect((await expectAsAlone({ Rakefile }, 'rake')).code).toBe(1);
+});
 
 test('a start of pytest that only prints adds no case under xdist', needs('pytest'), async () => {
   const files = { 'test_a.py': 'def test_a(): pass', run: `${PYTEST} -n 2 --markers; ${PYTEST}` };

@@ -62,7 +62,7 @@ def flaky(session): os.path.exists(os.environ['SHARED'] + '/tried') or session.e
 def tests(session): session.error('broken')
 @nox.session(python=False)
 def inner(session):
-    for line in ('Running session tests', 'Session tests was successful.', 'Running session inner', 'Session inner failed.'): session.log(line)`;
+    for line in ('Running session tests', 'Session tests was successful.', 'Running session inner', 'Running session inner', 'Session inner failed.'): session.log(line)`;
   const run = await runUnasked({ 'noxfile.py': noxfile }, 'nox');
   expect(run.cases, run.printed).toEqual(['flaky#flaky flaky', 'inner#inner passed', 'tests#tests failed']);
 });

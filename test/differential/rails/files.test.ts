@@ -143,14 +143,6 @@ end`;
     expect(run.cases, run.printed).toEqual(['TaxTest#test_is_fixed passed', 'a rate#test_0001_is low passed']);
   });
 
-  test('a script is not retried if a step fails after its tests', async () => {
-    const run = 'ruby bin/rails test test/models/tax_test.rb; echo deployed >>"$SHARED/log"; false';
-    expect(await runScript({ ...application(), ...TESTS, run }, 'sh run')).toMatchObject({
-      code: 1,
-      log: ['deployed'],
-    });
-  });
-
   test('keeps the order of a seed if it is not divided', { timeout: 120_000 }, async () => {
     const body = 'test("a") { puts "ran #{self.class}" }; test("b") { }';
     const classes = ['A', 'B', 'C', 'D', 'E'].map((name) => testFile(name, body));

@@ -49,8 +49,9 @@ quorate_stop_left_processes() {
   for _file in "$1/$2"/group-*; do rm "$_file" && kill -KILL "-${_file##*-}"; done 2>/dev/null
 }
 
-# `quorate_run_step STARTS ID FILE PLACEMENT` runs a file of the step. With `inPlace`, it gets a process group of its own,
-# so that the processes that it leaves live as long as the script. Otherwise, or without `setsid`, they end with the step.
+# `quorate_run_step STARTS ID FILE PLACEMENT` runs a file of the step. With `inPlace`, it gets a process group of its
+# own, so that the processes that it leaves live as long as the script. Otherwise, or without `setsid`, they end with
+# the step.
 quorate_run_step() {
   _placement=$4
   set -- "$QUORATE_TEST_IN/start-step.sh" "$_work" "$QUORATE_TEST_IN/$3" "$_work/$1/$2" "$_work/$1/running"

@@ -222,17 +222,15 @@ export class ScriptRun implements AsyncDisposable {
 
   /** Keeps a script from being retried if a framework has passed its tests itself, and another step has failed. */
   async #asWhole(ran: FinishedStep): Promise<FinishedStep> {
-    const { hasOtherSteps, observesRuby } = this.#options.script;
-    if (!hasOtherSteps || !ran.exitCode) return ran;
-    const cases = await this.#undividedCases(ran);
-    if (!this.#hasRefusals && !(observesRuby && cases.length > 0)) return ran;
+    if (!this.#hasRefusals || !this.#options.script.hasOtherSteps || !ran.exitCode) return ran;
     if (this.#hasNoTests) {
       this.#state = 'settled';
       this.#settledEnd = { exitCode: ran.exitCode, output: ran.output };
       return ran;
     }
     // shim.sh leaves this file after a framework has failed.
-    const hasFailed = existsSync(join(ran.folder, 'framework.failed')) || cases.some(isFailed);
+    const hasFailed =
+      existsSync(join(ran.folder, 'framework.failed')) || (await this.#undividedCases(ran)).some(isFailed);
     if (hasFailed) return ran;
     // The failure of an earlier attempt may still look open, because some frameworks do not name their passed cases.
     this.#settle(ran);

@@ -40,8 +40,8 @@ export interface FrameworkStart {
   /** A program such as `docker` that the script has used, and whose effects are not confined to the worker. */
   readonly engine: string | null;
   /**
-   * What the script has put around the process: `valgrind`, `time`, `SHELLOPTS`, or `attributes` such as its user,
-   * namespaces or tracer.
+   * What the script has put around the process: `valgrind`, `time`, or `attributes` such as its user, namespaces or
+   * tracer.
    */
   readonly wrapper: string | null;
   /** Whether other processes, such as a server or a parallel step, may change the project during the tests. */

@@ -26,7 +26,7 @@ export interface EnvironmentLog {
   readEnd(line: string, name: string): EnvironmentEnd | undefined;
   /**
    * Whether the last lines state all ends again, and so correct those of a tool that an environment has started.
-   * Otherwise each environment has one start and one end, and whatever is between them is its output.
+   * Otherwise each environment starts once, after the end of the previous one, and only the latest can end.
    */
   readonly hasSummary: boolean;
 }
@@ -108,20 +108,14 @@ async function readSections(
   const sections = new Map<string, Section>();
   const sectionOf = (id: string): Section => sections.getOrInsertComputed(id, () => ({ lines: [] }));
   let current: Section | undefined;
-  // How many starts of the current environment lack their end.
-  let depth = 0;
   for await (const raw of readStepLines(step, 'command.log')) {
     const line = stripVTControlCharacters(raw);
     for (const { id } of tests.filter((test) => line.includes(test.id))) {
-      if (depth > 0 && sections.get(id) !== current) continue;
-      if (log.isStart(line, id)) {
-        current = sectionOf(id);
-        if (!log.hasSummary) depth += 1;
-      }
-      const end = log.readEnd(line, id);
-      if (end === undefined) continue;
-      depth = Math.max(depth - 1, 0);
-      if (depth === 0) sectionOf(id).end = end;
+      const isOwn = current !== undefined && sections.get(id) === current;
+      const mayStart = log.hasSummary || (!sections.has(id) && (current === undefined || current.end !== undefined));
+      if (mayStart && log.isStart(line, id)) current = sectionOf(id);
+      const end = log.hasSummary || isOwn ? log.readEnd(line, id) : undefined;
+      if (end !== undefined) sectionOf(id).end = end;
     }
     current?.lines.push(line);
     if (current?.lines.length === 2 * KEPT_LINES) current.lines.splice(0, KEPT_LINES);

@@ -4,15 +4,14 @@ import { isVirtualEnvironment } from '../../project/python-environments.ts';
 import type { Framework, FrameworkRequest, Script } from '../common/framework.ts';
 import { commandText, findProgram, shellWords } from '../common/invocation.ts';
 import { expectingOwnBuilds } from '../cpp/ctest.ts';
-import { hasRubyProject, observingRuby } from '../ruby/observe-ruby.ts';
+import { mayObserveRuby, observingRuby } from '../ruby/observe-ruby.ts';
 import { observingRSpec } from '../ruby/rspec.ts';
 import { findLaunchers, findLaunchersOfProject } from './find-launchers.ts';
 import { MAKEFILES } from './makefile.ts';
 import { reachableCode, scriptsOfPackage, shapeOf } from './script-steps.ts';
-import { defaultOf, textOfFiles, wholeCommand } from './whole-command.ts';
+import { textOfFiles, wholeCommand } from './whole-command.ts';
 
 const ENVIRONMENTS = ['venv', '.venv', 'env'];
-const DEFAULT_RUBYOPT = defaultOf('RUBYOPT');
 const ONLY_FAILURES = /\bjest\b[^;&|\n]* (?:-f|--only-?failures)\b/i;
 
 /** Returns the framework for a command that runs unchanged, while the frameworks that it starts are divided. */
@@ -26,7 +25,7 @@ export function scriptFramework(request: FrameworkRequest, detect: Script['detec
   const code = reachableCode(command, request);
   const text = `${source}\n${code}`;
   const whole = wholeCommand({ id, script: shellWords(command), source, code, folder }, null);
-  const observesRuby = hasRubyProject(folder) && !DEFAULT_RUBYOPT.test(text);
+  const observesRuby = mayObserveRuby(folder, text);
   const framework: Framework = {
     ...whole,
     run(tests) {
@@ -35,7 +34,7 @@ export function scriptFramework(request: FrameworkRequest, detect: Script['detec
       const withRSpec = { ...step, files: { ...step.files, ...observingRSpec(id) } };
       return observesRuby ? observingRuby(withRSpec) : withRSpec;
     },
-    script: { id, detect, hasOtherSteps, lastStart, observesRuby, rereadsFailures: ONLY_FAILURES.test(text) },
+    script: { id, detect, hasOtherSteps, lastStart, rereadsFailures: ONLY_FAILURES.test(text) },
     // Workers get a virtual environment only if the command uses it.
     installed: ENVIRONMENTS.filter((name) => words.includes(name) && isVirtualEnvironment(join(folder, name))),
     launchers: named.length > 0 ? named : findLaunchersOfProject(folder),

@@ -217,8 +217,6 @@ export interface Script {
   readonly hasOtherSteps: boolean;
   /** Whether the script may ask jest for the failures of an earlier start, which only one worker would know. */
   readonly rereadsFailures: boolean;
-  /** Whether the frameworks of Ruby report their cases, even if no hook intercepts them. */
-  readonly observesRuby: boolean;
   /** The command of the framework in the script's folder after which nothing follows, or null if none is known. */
   readonly lastStart: string | null;
   /**

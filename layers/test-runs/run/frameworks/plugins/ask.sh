@@ -105,8 +105,6 @@ find_wrapper() {
   case $(cat "/proc/$PPID/comm" 2>/dev/null) in
     memcheck-* | helgrind-* | drd-* | massif-* | callgrind-*) echo valgrind && return ;;
   esac
-  # Passing on the unusual variables needs bash, which would replace this one.
-  if [ -s "$_own/unusual" ] && env | grep -q '^SHELLOPTS='; then echo SHELLOPTS && return; fi
   # A later step may check what `time` has written to a file.
   for _process in $(list_callers); do
     if [ "$(cat "/proc/$_process/comm")" = time ] && tr '\0' ' ' <"/proc/$_process/cmdline" | grep -qE ' (-[a-z]*o|--output)'; then
@@ -160,7 +158,8 @@ mkdir -m 700 "$_own" && mkfifo "$_own/answer" || exit 200
 exec 8<>"$_own/answer"
 { echo "umask $(umask)" && print_limits && export -p; } >"$_own/variables" || exit 200
 list_callers >"$_own/callers"
-print_unusual_variables >"$_own/unusual"
+# Passing these on needs bash, which would replace the options that the script has exported.
+env | grep -qE '^(SHELL|BASH)OPTS=' || print_unusual_variables >"$_own/unusual"
 _engine=$(cat "$_starts/engine" 2>/dev/null)
 _company=alone
 if has_neighbours; then _company=neighbours; fi

@@ -1,4 +1,5 @@
 import { globSync, readFileSync } from 'node:fs';
+import { defaultOf, textOfFiles } from '../commands/whole-command.ts';
 import type { TestStep } from '../common/framework.ts';
 import { RAILS_PLUGIN } from './rails.ts';
 
@@ -12,9 +13,20 @@ const REQUIRE_OBSERVER = `case $QUORATE_TEST_IN in
 *) export RUBYOPT="$RUBYOPT -r$QUORATE_TEST_IN/quorate_observe" DISABLE_SPRING=1 ;;
 esac`;
 
-/** Returns whether a folder or one of its subfolders is a project of Ruby. */
-export function hasRubyProject(folder: string): boolean {
-  return globSync('{,*/}{Gemfile,Rakefile,.rspec,bin/rails,bin/rspec}', { cwd: folder }).length > 0;
+const DEFAULT_RUBYOPT = defaultOf('RUBYOPT');
+/** The usual files in which Ruby gives a variable a default. */
+const SETTINGS = ['Rakefile', 'bin/ci', '.env', '.env.test'];
+/** A Ruby of another user would fail, because it cannot read the observer. */
+const CHANGES_USER = /(?<![\w-])(?:su|su-exec|gosu|runuser|setpriv|chpst)\s/;
+
+/**
+ * Returns whether a folder or one of its subfolders is a project of Ruby, to which the observer does no harm.
+ * @param code the shell code of the script
+ */
+export function mayObserveRuby(folder: string, code: string): boolean {
+  const isRuby = globSync('{,*/}{Gemfile,Rakefile,.rspec,bin/rails,bin/rspec}', { cwd: folder }).length > 0;
+  if (!isRuby || DEFAULT_RUBYOPT.test(code) || CHANGES_USER.test(code)) return false;
+  return !textOfFiles(folder, SETTINGS).includes('RUBYOPT');
 }
 
 /**

@@ -26,6 +26,11 @@ module QuorateRails
       Minitest.reporter << (@reporter = Reporter.new(files))
       # Asking classes for their tests has drawn random numbers, from which Minitest takes the order of the classes.
       srand(options[:seed])
+    rescue StandardError
+      # Classes that are not understood must not fail a run that is only observed.
+      raise unless QuorateStep::WHOLE
+
+      srand(options[:seed])
     end
 
     private
