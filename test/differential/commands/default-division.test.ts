@@ -104,3 +104,10 @@ test('RSpec runs the files that a quarantined failure has made it leave out', ne
   const run = await runUnasked(files, 'sh run', ['--quarantine', known, '--retries', '0']);
   expect(run.code, run.printed).toBe(1);
 });
+
+test('RSpec fails if a quarantined example has stopped the rest of its file', needs('rspec'), async () => {
+  const known = join((await projectFolder({ known: 'spec/a_spec.rb#a stops' })).path, 'known');
+  const spec = `RSpec.describe('a') { it('stops') { RSpec.world.wants_to_quit = true; raise }; it('fails') { raise } }`;
+  const run = await runUnasked({ 'spec/a_spec.rb': spec }, 'rspec', ['--quarantine', known, '--retries', '0']);
+  expect(run.code, run.printed).toBe(1);
+});

@@ -4,10 +4,10 @@ import { isVirtualEnvironment } from '../../project/python-environments.ts';
 import type { Framework, FrameworkRequest, Script } from '../common/framework.ts';
 import { commandText, findProgram, shellWords } from '../common/invocation.ts';
 import { expectingOwnBuilds } from '../cpp/ctest.ts';
-import { mayObserveRuby, observingRuby } from '../ruby/observe-ruby.ts';
 import { observingRSpec } from '../ruby/rspec.ts';
 import { findLaunchers, findLaunchersOfProject } from './find-launchers.ts';
 import { MAKEFILES } from './makefile.ts';
+import { mayObserveRuby, observingRuby } from './observe-ruby.ts';
 import { reachableCode, scriptsOfPackage, shapeOf } from './script-steps.ts';
 import { textOfFiles, wholeCommand } from './whole-command.ts';
 

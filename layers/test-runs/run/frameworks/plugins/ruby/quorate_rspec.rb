@@ -78,7 +78,7 @@ module QuorateRSpec
       return false if RSpec.world.wants_to_quit && !@setup_error && !@files.key?(file)
 
       @file = file
-      own = @files[file] ||= { ms: 0, cases: @setup_error ? [failed_setup] : [] }
+      own = @files[file] ||= { ms: 0, cases: @setup_error ? [failure_of_file('a before(:suite) hook failed', @setup_error)] : [] }
       @cases = own[:cases]
       began = QuorateStep.now_ms
       QuorateStep.emit('start', test: file)
@@ -86,6 +86,14 @@ module QuorateRSpec
         own[:ms] += QuorateStep.now_ms - began
         QuorateStep.emit('end', @files.delete(file).merge(test: file)) if is_last
       end
+    end
+
+    # Fails a file if RSpec has stopped within it. The quarantine of an example must not excuse those that follow.
+    def note_unreached(group)
+      return if @setup_error || !RSpec.world.wants_to_quit
+      return if group.descendant_filtered_examples.all? { |example| example.execution_result.status }
+
+      @cases << failure_of_file('RSpec has stopped before some of its examples', '')
     end
 
     def example_started(notification)
@@ -127,10 +135,8 @@ module QuorateRSpec
 
     private
 
-    def failed_setup
-      message = 'a before(:suite) hook failed'
-      { suite: @file, name: @file, file: @file, ms: 0, status: 'failed', message: message, output: @setup_error,
-        outside: true }
+    def failure_of_file(message, output)
+      { suite: @file, name: @file, file: @file, ms: 0, status: 'failed', message: message, output: output, outside: true }
     end
 
     def add(example, outcome)
@@ -210,7 +216,7 @@ module QuorateRSpec
     end
 
     def run(reporter)
-      LISTENER.record(file, is_last) { group.run(reporter) }
+      LISTENER.record(file, is_last) { group.run(reporter).tap { LISTENER.note_unreached(group) } }
     end
   end
 end

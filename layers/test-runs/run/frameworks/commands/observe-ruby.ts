@@ -1,7 +1,7 @@
 import { globSync, readFileSync } from 'node:fs';
-import { defaultOf, textOfFiles } from '../commands/whole-command.ts';
 import type { TestStep } from '../common/framework.ts';
-import { RAILS_PLUGIN } from './rails.ts';
+import { RAILS_PLUGIN } from '../ruby/rails.ts';
+import { defaultOf, textOfFiles } from './whole-command.ts';
 
 const OBSERVER = readFileSync(new URL('../plugins/ruby/quorate_observe.rb', import.meta.url), 'utf8');
 /**
