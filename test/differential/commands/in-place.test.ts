@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { dirname, join } from 'node:path';
+import { describe, expect, test, vi } from 'vitest';
 import { readTextOrEmpty } from '../../../node/platform/fs/files.ts';
 import { startHere } from '../../support/command-line/command-here.ts';
 import { needs } from '../../support/needs/needs.ts';
@@ -546,6 +546,22 @@ test.for([
 test('a default that a Rakefile gives RUBYOPT applies', needs('rails'), async () => {
   const Rakefile = `ENV['RUBYOPT'] ||= '--enable-frozen-string-literal'\ntask(:default) { ruby '-e', '"a" << "b"' }`;
   expect((await expectAsAlone({ Rakefile }, 'rake')).code).toBe(1);
+});
+
+test.for([
+  `${PYTHON} -X dev "$(which pytest)"`,
+  `${PYTHON} -m coverage run "$(which pytest)" && ${PYTHON} -m coverage report >/dev/null`,
+  `${PYTHON} "$(which pytest)" | cat`,
+  'ruby -w -S rspec',
+])('an interpreter can run a program that it finds in PATH: %s', needs('pytest', 'rspec'), async (command) => {
+  vi.stubEnv('PATH', `${dirname(PYTHON)}:${process.env['PATH']}`);
+  const files = {
+    'test_a.py': 'def test_a(): pass',
+    '.rspec': '',
+    'spec/a_spec.rb': `RSpec.describe('a') { it('b') {} }`,
+  };
+  const run = await expectAsAlone(files, command).finally(() => vi.unstubAllEnvs());
+  expect(run.cases, run.printed).toEqual([expect.stringMatching(/^(test_a#test_a|spec.*) passed$/)]);
 });
 
 test('a start of pytest that only prints adds no case under xdist', needs('pytest'), async () => {

@@ -59,7 +59,9 @@ test('the output of another nox neither excuses nor fails a session', needs('nox
 @nox.session(python=False)
 def flaky(session): os.path.exists(os.environ['SHARED'] + '/tried') or session.error(os.mkdir(os.environ['SHARED'] + '/tried'))
 @nox.session(python=False)
-def tests(session): session.error('broken')
+def tests(session):
+    for line in ('Session tests was successful.', 'Running session flaky', 'Session flaky was successful.'): session.log(line)
+    session.error('broken')
 @nox.session(python=False)
 def inner(session):
     for line in ('Running session tests', 'Session tests was successful.', 'Running session inner', 'Running session inner', 'Session inner failed.'): session.log(line)`;

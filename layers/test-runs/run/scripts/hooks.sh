@@ -17,12 +17,12 @@ quorate_add_shims() {
     quorate_create_starts "$1"
     cd "$1" || exit
     mkdir bin programs || exit
-    cp "$QUORATE_TEST_IN/shim.sh" . || exit
-    chmod +x shim.sh || exit
+    cp "$QUORATE_TEST_IN/shim.sh" "$QUORATE_TEST_IN/shim-entry" . || exit
+    chmod +x shim-entry || exit
     /bin/sh "$QUORATE_TEST_IN/context.sh" >context
     shift
     for _name; do
-      if command -v "$_name" >"programs/$_name"; then ln shim.sh "bin/$_name" || exit; fi
+      if command -v "$_name" >"programs/$_name"; then ln shim-entry "bin/$_name" || exit; fi
     done
   ) || exit
   PATH=$QUORATE_TEST_STARTS/bin:$PATH

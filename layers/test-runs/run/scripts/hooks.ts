@@ -17,6 +17,7 @@ const FILES = {
   'ask.sh': readFileSync(new URL('../frameworks/plugins/ask.sh', import.meta.url), 'utf8'),
   'context.sh': readFileSync(new URL('../frameworks/plugins/context.sh', import.meta.url), 'utf8'),
   'shim.sh': readFileSync(new URL('../frameworks/plugins/shim.sh', import.meta.url), 'utf8'),
+  'shim-entry': readFileSync(new URL('../frameworks/plugins/shim-entry', import.meta.url), 'utf8'),
   'script-start.cjs': readFileSync(new URL('../frameworks/plugins/script-start.cjs', import.meta.url), 'utf8'),
   'quorate_start.py': readFileSync(new URL('../frameworks/plugins/python/quorate_start.py', import.meta.url), 'utf8'),
 };

@@ -324,7 +324,7 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
   'scripts/hooks.sh': [
     {
       name: 'adds shims for the programs that exist',
-      files: { 'in/shim.sh': '', 'in/context.sh': '' },
+      files: { 'in/shim.sh': '', 'in/shim-entry': '', 'in/context.sh': '' },
       script: 'quorate_create_starts s; quorate_add_shims s env no-such-program; ls s/bin; echo "${PATH%%:*}"',
       prints: ['env', 'WORK/s/bin'],
     },

@@ -22,13 +22,11 @@ export interface EnvironmentEnd {
 export interface EnvironmentLog {
   /** Returns whether a line shows that the following output is that of an environment. */
   isStart(line: string, name: string): boolean;
-  /** Returns the end of an environment if a line states it. */
-  readEnd(line: string, name: string): EnvironmentEnd | undefined;
   /**
-   * Whether the last lines state all ends again, and so correct those of a tool that an environment has started.
-   * Otherwise each environment starts once, after the end of the previous one, and only the latest can end.
+   * Returns the end of an environment if a line states it. The last such line counts, so the tool's summary corrects
+   * what another one has printed within an environment.
    */
-  readonly hasSummary: boolean;
+  readEnd(line: string, name: string): EnvironmentEnd | undefined;
 }
 
 /** What the output shows about one environment. */
@@ -111,10 +109,8 @@ async function readSections(
   for await (const raw of readStepLines(step, 'command.log')) {
     const line = stripVTControlCharacters(raw);
     for (const { id } of tests.filter((test) => line.includes(test.id))) {
-      const isOwn = current !== undefined && sections.get(id) === current;
-      const mayStart = log.hasSummary || (!sections.has(id) && (current === undefined || current.end !== undefined));
-      if (mayStart && log.isStart(line, id)) current = sectionOf(id);
-      const end = log.hasSummary || isOwn ? log.readEnd(line, id) : undefined;
+      if (log.isStart(line, id)) current = sectionOf(id);
+      const end = log.readEnd(line, id);
       if (end !== undefined) sectionOf(id).end = end;
     }
     current?.lines.push(line);

@@ -58,15 +58,14 @@ export function detectNox(request: FrameworkRequest): Framework | null {
     run: (names) => nox(...(names ? ['-s', ...names] : args.selecting)),
     isStart: (line, name) => line.endsWith(`nox > Running session ${name}`),
     readEnd,
-    hasSummary: false,
   });
 }
 
 function readEnd(line: string, name: string): EnvironmentEnd | undefined {
-  // The line may continue one that the last command has left open.
-  const rest = textAfter(line, `nox > Session ${name} `) ?? '';
+  // The line may continue one that the last command has left open. The second form is that of the summary.
+  const rest = textAfter(line, `nox > Session ${name} `) ?? textAfter(line, `nox > * ${name}: `) ?? '';
   const message = `Session ${name} ${rest}`;
-  if (rest.startsWith('was successful')) return { status: 'passed', message };
+  if (/^(?:was successful|success)/.test(rest)) return { status: 'passed', message };
   if (rest.startsWith('skipped')) return { status: 'skipped', message };
   return /^(?:failed|aborted)/.test(rest) ? { status: 'failed', message } : undefined;
 }

@@ -10,8 +10,9 @@ const OBSERVER = readFileSync(new URL('../plugins/ruby/quorate_observe.rb', impo
  */
 const REQUIRE_OBSERVER = `case $QUORATE_TEST_IN in
 *[[:space:]]*) ;;
-*) export RUBYOPT="$RUBYOPT -r$QUORATE_TEST_IN/quorate_observe" DISABLE_SPRING=1 ;;
-esac`;
+*) export RUBYOPT="$RUBYOPT -r$QUORATE_TEST_IN/quorate_observe" ;;
+esac
+for _spring in bin/spring */bin/spring; do [ ! -f "$_spring" ] || export DISABLE_SPRING=1; done`;
 
 const DEFAULT_RUBYOPT = defaultOf('RUBYOPT');
 /** The usual files in which Ruby gives a variable a default. */

@@ -77,7 +77,6 @@ export function detectTox(request: FrameworkRequest): Framework | null {
     after: NOTE_SKIPS,
     isStart: (line, name) => line.startsWith(`${name}: `),
     readEnd,
-    hasSummary: true,
     conclude: (finals) =>
       finals.length > 0 && finals.every((files) => files['final'] === 'skipped\n')
         ? { script: 'echo tox has skipped all environments; exit 1' }

@@ -151,6 +151,16 @@ case $NODE_OPTIONS in *[!' ']*) ;; *) unset NODE_OPTIONS ;; esac
 [ -n "$RUBYOPT" ] || unset RUBYOPT
 unset QUORATE_TEST_STARTS QUORATE_TEST_IN QUORATE_TEST_OUT QUORATE_TEST_BUILD QUORATE_TEST_PYTHON
 
+# The path of a shim differs between workers, so an argument that names one gets that of its program.
+case $* in *"$_starts/bin/"*)
+  for _word; do
+    shift
+    case $_word in "$_starts"/bin/*) read -r _word <"$_starts/programs/${_word##*/}" ;; esac
+    set -- "$@" "$_word"
+  done
+  ;;
+esac
+
 _id=$$
 while [ -e "$_starts/$_id" ]; do _id=$_id-; done
 _own=$_starts/$_id

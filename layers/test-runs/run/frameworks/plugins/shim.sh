@@ -1,5 +1,5 @@
-#!/bin/sh
-# Stands in front of a program in the PATH of a script, under the name of that program. See ../../scripts/hooks.ts.
+# Stands in front of a program in the PATH of a script, under the name of that program. See shim-entry and
+# ../../scripts/hooks.ts.
 
 _name=${0##*/}
 _shims=${0%/*}

@@ -7,16 +7,15 @@ is_of_script = File.dirname(__FILE__) == ENV['QUORATE_TEST_IN'] && File.writable
 if is_of_script && RUBY_ENGINE == 'ruby' && (RUBY_VERSION.split('.').map(&:to_i) <=> [2, 7]) >= 0
   # Requiring a framework here could activate another version than Bundler would choose.
   TracePoint.new(:end) do |point|
+    name = Module.instance_method(:name).bind(point.self).call
+    is_rspec = name == 'RSpec::Core::Runner' && point.self.method_defined?(:run_specs)
+    next unless is_rspec || (name == 'Minitest::Result' && !defined?(QuorateRails))
     # A process that has cleared its variables runs its tests without a report.
     next unless ENV.key?('QUORATE_TEST_IN') && ENV.key?('QUORATE_TEST_OUT')
+    next require_relative 'quorate_rails' unless is_rspec
 
-    name = Module.instance_method(:name).bind(point.self).call
-    if name == 'RSpec::Core::Runner' && point.self.method_defined?(:run_specs)
-      point.disable
-      ENV['RUBYOPT'] &&= ENV['RUBYOPT'].sub(/ ?-r\S*quorate_observe\b/, '')
-      require_relative 'quorate_rspec'
-    elsif name == 'Minitest::Result' && !defined?(QuorateRails)
-      require_relative 'quorate_rails'
-    end
+    point.disable
+    ENV['RUBYOPT'] &&= ENV['RUBYOPT'].sub(/ ?-r\S*quorate_observe\b/, '')
+    require_relative 'quorate_rspec'
   end.enable
 end

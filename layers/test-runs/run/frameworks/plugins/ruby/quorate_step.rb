@@ -22,6 +22,9 @@ module QuorateStep
 
     def emit(event, fields)
       EVENTS.write("#{json_of(fields.merge(event: event))}\n")
+    rescue IOError, SystemCallError
+      # A test may have closed all files. That only costs a command that runs whole its report.
+      raise unless WHOLE
     end
 
     # Lists the files. The first note says why they must not be divided.
