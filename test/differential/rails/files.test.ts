@@ -173,6 +173,23 @@ end`;
     expect(await runWithQuarantine(RAILS_TEST.join(' '), files, 'A#test_known')).toMatch(UNCONFIRMED);
   });
 
+  test.for([
+    ['a class', (body: string) => testFile('A', `test${body}`)],
+    ['a description', (body: string) => `require "test_helper"\nrequire "minitest/spec"\ndescribe("A") { it${body} }`],
+  ] as const)('a test belongs to its own file, although another has %s with that name', async ([, fileWith]) => {
+    const files = {
+      ...application(),
+      'test/a_test.rb': fileWith('("passes") { }'),
+      'test/b_test.rb': fileWith('("fails") { flunk }'),
+    };
+    const runWith = async (...flags: string[]) => {
+      const { report } = await runScript(files, RAILS_TEST.join(' '), ['--retries', '0', ...flags]);
+      return report.cases.map((one) => `${one.test} ${one.verdict}`).toSorted();
+    };
+    expect(await runWith()).toEqual(['test/a_test.rb passed', 'test/b_test.rb failed']);
+    expect(await runWith('--exclude', 'a_test')).toEqual(['test/b_test.rb failed']);
+  });
+
   test('a file has no result if its process is interrupted', async () => {
     const files = { ...application(), 'test/a_test.rb': testFile('A', 'test("stops") { raise Interrupt }') };
     const suite = await suiteOf(files, RAILS_TEST, { hasConsent: true });

@@ -9,6 +9,7 @@ import { batchFile, findRubyProgram, STEP_MODULE } from './ruby.ts';
 export const RAILS_PLUGIN = {
   ...STEP_MODULE,
   'quorate_rails.rb': readFileSync(new URL('../plugins/ruby/quorate_rails.rb', import.meta.url), 'utf8'),
+  'quorate_test_files.rb': readFileSync(new URL('../plugins/ruby/quorate_test_files.rb', import.meta.url), 'utf8'),
 };
 /** A script that loads the plugin. Spring is turned off, because its server would run the tests without the plugin. */
 const REQUIRE_PLUGIN = `export RUBYLIB="$QUORATE_TEST_IN\${RUBYLIB:+:$RUBYLIB}" RUBYOPT="$RUBYOPT -rquorate_rails"

@@ -1,6 +1,7 @@
 # frozen_string_literal: true
 
 require_relative 'quorate_step'
+require_relative 'quorate_test_files'
 
 # Lets Rails load its tests as usual, and then lists their files, runs those of one batch, or observes all. Ruby loads
 # this file into each process of the command, and the first one that starts Minitest takes over.
@@ -18,10 +19,10 @@ module QuorateRails
       return unless QuorateStep::WHOLE || claim
 
       hide_plugin
-      files = files_of_classes
-      return list(files.values.uniq.sort, options) unless QuorateStep::WHOLE || QuorateStep::BATCH
+      files = TestFiles.new(Minitest::Runnable.runnables)
+      return list(files.all, options) unless QuorateStep::WHOLE || QuorateStep::BATCH
 
-      files = select_batch(files) if QuorateStep::BATCH
+      files.keep_only(QuorateStep::BATCH) if QuorateStep::BATCH
       Minitest.parallel_executor = (own_databases? ? WorkerExecutor : Executor).new if IS_DIVIDED
       Minitest.reporter << (@reporter = Reporter.new(files))
       # Asking classes for their tests has drawn random numbers, from which Minitest takes the order of the classes.
@@ -67,25 +68,6 @@ module QuorateRails
       ENV['RUBYLIB'] &&= (ENV['RUBYLIB'].split(':') - [QuorateStep::IN]).join(':')
     end
 
-    # Returns the file of each class with tests, by the name of the class, which is all that a result says about it.
-    def files_of_classes
-      classes = Minitest::Runnable.runnables.reject { |one| one.runnable_methods.empty? }
-      classes.group_by(&:name).transform_values { |same| same.map { |one| file_of(one) }.min }
-    end
-
-    def file_of(test_class)
-      first_test = test_class.instance_method(test_class.runnable_methods.min)
-      QuorateStep.path_in_project(defining_file(test_class) || first_test.source_location&.first.to_s)
-    end
-
-    # Returns the file that defines a class, or nil if it is no constant, like the classes that `describe` creates.
-    def defining_file(test_class)
-      name = Module.instance_method(:name).bind(test_class).call
-      Object.const_source_location(name)&.first if name
-    rescue NameError
-      nil
-    end
-
     def list(files, options)
       QuorateStep.list(files, [files.empty? ? 'it has no tests' : reason_to_stay_together(options)])
       Minitest::Runnable.runnables.clear
@@ -112,12 +94,6 @@ module QuorateRails
     def own?(block)
       file = File.expand_path(block.source_location&.first || '/')
       file.start_with?("#{Dir.pwd}/") && !file.include?('/gems/')
-    end
-
-    def select_batch(files)
-      selected = files.select { |_, file| QuorateStep::BATCH.include?(file) }
-      Minitest::Runnable.runnables.reject! { |one| files.key?(one.name) && !selected.key?(one.name) }
-      selected
     end
   end
 
@@ -162,8 +138,9 @@ module QuorateRails
 
     def initialize(files)
       @files = files
-      @unfinished = files.dup
-      @cases = files.values.to_h { |file| [file, []] }
+      @unfinished = files.of_classes
+      @cases = files.all.to_h { |file| [file, []] }
+      @first_file = files.all.first
     end
 
     def start; end
@@ -172,13 +149,14 @@ module QuorateRails
       return if QuorateStep::WHOLE
 
       # Only a divided run is sure to have one class after the other.
-      finish_class(@current.name) if IS_DIVIDED && @current && @current != test_class
+      finish_class(@current) if IS_DIVIDED && @current && @current != test_class
       @current = test_class
-      QuorateStep.emit('start', test: @files[test_class.name], name: name.to_s) if @files.key?(test_class.name)
+      file = @files.of_test(test_class, name)
+      QuorateStep.emit('start', test: file, name: name.to_s) if file
     end
 
     def record(result)
-      file = @files.fetch(result.class_name) { @files.values.first }
+      file = @files.of_result(result) || @first_file
       one = { suite: result.class_name.to_s, name: result.name.to_s, file: file, ms: 1000 * result.time.to_f }
       (@cases[file] ||= []) << one.merge(outcome_of(result, file))
       finish_file(file) if QuorateStep::WHOLE
@@ -203,9 +181,9 @@ module QuorateRails
       { status: 'failed', message: message, output: result.to_s, selector: [file, '-n', result.name.to_s] }
     end
 
-    def finish_class(name)
-      file = @unfinished.delete(name)
-      finish_file(file) if file && !@unfinished.value?(file)
+    def finish_class(test_class)
+      files = @unfinished.delete(test_class) || []
+      files.each { |file| finish_file(file) if @unfinished.values.none? { |others| others.include?(file) } }
     end
 
     def finish_file(file)
