@@ -39,6 +39,8 @@ export interface CaseResult {
   readonly execution?: string;
   /** The group that the case belongs to, if the reporting test only needs it, as with a setup project of Playwright. */
   readonly origin?: string;
+  /** The failure is that of a hook around all tests, so the quarantine of the test that reports it does not cover it. */
+  readonly isShared?: true;
   /** Set if the build has stopped early, so that later executions of the test may not have run. */
   readonly isPartial?: true;
   /** A short reason why the case failed or was skipped. */

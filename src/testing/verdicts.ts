@@ -10,7 +10,7 @@ export interface RecordedRun extends TestResult {
 export interface VerdictRules extends Pick<Strategies, 'passes'> {
   readonly isQuarantined: (
     test: Test,
-    testCase: Pick<CaseResult, 'suite' | 'name' | 'execution' | 'pattern'>,
+    testCase: Pick<CaseResult, 'suite' | 'name' | 'execution' | 'pattern' | 'isShared'>,
   ) => boolean;
 }
 

@@ -111,3 +111,17 @@ test('RSpec fails if a quarantined example has stopped the rest of its file', ne
   const run = await runUnasked({ 'spec/a_spec.rb': spec }, 'rspec', ['--quarantine', known, '--retries', '0']);
   expect(run.code, run.printed).toBe(1);
 });
+
+test.for(['test/z.js', 'test/z*'])(
+  'the quarantine %s does not excuse a root hook of mocha',
+  needs('mocha'),
+  async (entry) => {
+    const known = join((await projectFolder({ known: entry })).path, 'known');
+    const files = {
+      'test/a.js': `it('a', () => {});\nafter(() => { throw new Error(); });`,
+      'test/z.js': `it('z', () => {});`,
+    };
+    const run = await runUnasked(files, 'mocha', ['--quarantine', known]);
+    expect(run.code, run.printed).toBe(1);
+  },
+);

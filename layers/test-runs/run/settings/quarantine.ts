@@ -31,6 +31,8 @@ export async function readQuarantine(file: string): Promise<Quarantine> {
   const isParentInNode = matcherOf(entries.flatMap(parentsInNode));
   const isQuarantined: Quarantine['isQuarantined'] = (test, one) => {
     const name = qualifiedName(one);
+    // An entry such as `test/slow*` matches the name of a shared hook only by that of the file which reports it.
+    if (one.isShared) return isListed(name) && !isListed(`${one.suite}#`);
     const names = [
       test.id,
       test.id.replace(PYTEST_PARAMETERS, '$1'),

@@ -35,6 +35,7 @@ const Case = z.object({
   origin: z.string().exactOptional(),
   attachments: z.array(z.object({ name: z.string(), path: z.string() })).exactOptional(),
   outside: z.literal(true).exactOptional(),
+  isShared: z.literal(true).exactOptional(),
 });
 
 /**

@@ -151,7 +151,8 @@ class Observer {
     const isHook = test.type === 'hook';
     const pattern = isHook ? batch.escaped(test.parent?.fullTitle?.() ?? '') : `${batch.escaped(test.fullTitle())}$`;
     const details = { message: String(error.message), output: `${textOf(error)}\n${this.printed}` };
-    const scope = isHook ? { outside: true } : { pattern: `^${pattern}` };
+    const isShared = isHook && test.parent?.root && /^"(before|after) all"/.test(test.title);
+    const scope = isHook ? { outside: true, ...(isShared && { isShared }) } : { pattern: `^${pattern}` };
     return { status: 'failed', ...details, selector: ['--grep', `^${pattern}`], ...scope };
   }
 }
