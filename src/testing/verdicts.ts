@@ -44,9 +44,11 @@ export function judge(
   const all = new Map(byName.flatMap(({ cases }) => [...cases]));
   const judged = Array.from(all, ([key, testCase]): CaseReport => {
     // Failed cases may have hidden a failure outside of them, which appears only in a later run. So an earlier run with
-    // cases that a recheck can omit must not count as a pass.
+    // cases that a recheck can omit must not count as a pass. A shared hook may have been hidden by any other test.
     const first = byName.findIndex(({ cases }) => cases.has(key));
-    const relevant = byName.filter(({ run }, index) => index >= first || !run.cases.some(({ pattern }) => pattern));
+    const mayHaveHidden = ({ cases }: RecordedRun): boolean =>
+      testCase.isShared ?? cases.some(({ pattern }) => pattern);
+    const relevant = byName.filter(({ run }, index) => index >= first || !mayHaveHidden(run));
     const attempts = relevant.flatMap(({ run, cases }) => attemptIn(test, run, cases.get(key), testCase));
     const verdict = verdictOf(attempts, rules.passes);
     const { suite, name, file, selector, outside } = testCase;

@@ -7,6 +7,7 @@ import { shorten } from '../../../src/base/text.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { isClientError } from '../../../src/client/http/client-error.ts';
 import type { SchedulerOptions } from '../../../src/testing/scheduler.ts';
+import { askGit } from '../../../node/client/git.ts';
 import { reserveResultsFolder } from '../../../node/client/results-folder.ts';
 import { UsageError } from '../../../node/client/usage-error.ts';
 import { CoverageMerger } from './coverage/coverage-merger.ts';
@@ -277,7 +278,7 @@ async function execute(
   notify([...(settings.notices ?? []), ...(framework.notices ?? []), ...noticesBeforeRun(project, files)]);
   const wanted = siteRequestOf(run, { ...project, files, cleanup });
   const site = await openSite(run, wanted).catch(explain);
-  let earlierTry = earlierTryOf(run, wanted, site);
+  let earlierTry = await earlierTryOf(run, wanted, site);
   const remarks = new Remarks();
   let isEmptyAsConfigured = false;
   let hasFilterMissed = false;
@@ -424,12 +425,14 @@ function openSite({ dependencies: { client }, targets }: TestRun, request: SiteR
 }
 
 /** Returns null unless the run may leave out what has passed, because nothing but the verdict depends on those tests. */
-function earlierTryOf(run: TestRun, request: SiteRequest, { contents, pools }: Site): EarlierTry | null {
+async function earlierTryOf(run: TestRun, request: SiteRequest, { contents, pools }: Site): Promise<EarlierTry | null> {
   const { client, env } = run.dependencies;
   const { script, updatesFiles, device } = run.framework;
   if (client === null || contents === undefined || !EarlierTry.isInCiJob(env)) return null;
   const isRepeated = run.settings.strategies.repetition !== undefined;
   if (script?.hasOtherSteps || updatesFiles || device || isRepeated || request.poolBy.length + pools.length > 1)
     return null;
-  return new EarlierTry(client, request, [kindOf(run).selection, run.settings.split, contents]);
+  // A project may derive its version from its tags.
+  const tags = await askGit(run.folder, ['for-each-ref', '--merged=HEAD', 'refs/tags']);
+  return new EarlierTry(client, request, [kindOf(run).selection, run.settings.split, contents, tags]);
 }

@@ -125,3 +125,11 @@ test.for(['test/z.js', 'test/z*'])(
     expect(run.code, run.printed).toBe(1);
   },
 );
+
+test('a root hook of mocha that fails whenever the tests have passed is not flaky', needs('mocha'), async () => {
+  const tests = `let hasPassed = false;
+it('a', () => { if (require('node:fs').mkdirSync(process.env.SHARED + '/tried', { recursive: true })) throw new Error(); hasPassed = true; });
+after(() => { if (hasPassed) throw new Error('leak'); });`;
+  const run = await runUnasked({ 'test/a.js': tests, 'test/z.js': `it('z', () => {});` }, 'mocha');
+  expect(run.code, run.printed).toBe(1);
+});
