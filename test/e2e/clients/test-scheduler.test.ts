@@ -101,6 +101,12 @@ describe('quorate test on three nodes', () => {
     expect(await testsOfTry({ CI_JOB_ID: '3', CI_JOB_NAME: 'other' })).toBe('ab');
     project.write({ source: '' });
     expect(await testsOfTry({ CI_JOB_ID: '4' })).toBe('ab');
+    project.write({ source: 'changed' });
+    project.commit('First');
+    expect(await testsOfTry({ CI_JOB_ID: '5' })).toBe('ab');
+    expect(await testsOfTry({ CI_JOB_ID: '6' })).toBe('');
+    project.git('tag', 'v1');
+    expect(await testsOfTry({ CI_JOB_ID: '7' })).toBe('ab');
   });
 
   it('shares the caches of tools among suites, and nothing between protected and other refs', async () => {
