@@ -48,13 +48,20 @@ function isQuarantineUnconfirmed({ test, runs, evidence }: TaskMember, rules: Ve
 
 /**
  * Returns the tests whose cases look flaky, although no attempt has passed. That happens if two cases cannot both pass,
- * as when they race for a port. Tests count together if they have the same unit and group.
+ * as when they race for a port. Tests count together if they have the same unit and group. A shared hook makes all tests of
+ * its unit count together.
  */
 export function failingInTurns(members: readonly TaskMember[], rules: VerdictRules): readonly Test[] {
   const retried = members.filter(
     ({ test, runs }) => runs.length > 1 && runs.some(hasFailure) && !isWhollyQuarantined(test, rules),
   );
-  const related = Map.groupBy(retried, ({ test }) => `${test.unit ?? test.id}\n${test.group}`);
+  const unitOf = ({ test }: TaskMember): string => test.unit ?? test.id;
+  const hasSharedHook = ({ runs }: TaskMember): boolean =>
+    runs.some(({ cases }) => cases.some(({ isShared }) => isShared));
+  const joined = new Set(retried.filter(hasSharedHook).map(unitOf));
+  const related = Map.groupBy(retried, (member) =>
+    joined.has(unitOf(member)) ? unitOf(member) : `${unitOf(member)}\n${member.test.group}`,
+  );
   return [...related.values()].flatMap((some) => {
     const failures = some.map((member) => ({ test: member.test, ...flakyFailuresOf(member, rules) }));
     const failedBatches = new Set(failures.flatMap(({ failed }) => failed));

@@ -433,6 +433,6 @@ async function earlierTryOf(run: TestRun, request: SiteRequest, { contents, pool
   if (script?.hasOtherSteps || updatesFiles || device || isRepeated || request.poolBy.length + pools.length > 1)
     return null;
   // A project may derive its version from its tags.
-  const tags = await askGit(run.folder, ['for-each-ref', '--merged=HEAD', 'refs/tags']);
+  const tags = await askGit(run.folder, ['for-each-ref', 'refs/tags']);
   return new EarlierTry(client, request, [kindOf(run).selection, run.settings.split, contents, tags]);
 }

@@ -133,3 +133,23 @@ after(() => { if (hasPassed) throw new Error('leak'); });`;
   const run = await runUnasked({ 'test/a.js': tests, 'test/z.js': `it('z', () => {});` }, 'mocha');
   expect(run.code, run.printed).toBe(1);
 });
+
+test('a root hook of mocha and a test that fail in turns fail the run', needs('mocha'), async () => {
+  const tests = `${noteInNode('ran')};
+const isSecond = require('node:fs').statSync(process.env.SHARED + '/log').size === 12;
+it('a', () => require('node:assert')(!isSecond));
+after(() => require('node:assert')(isSecond));`;
+  const run = await runUnasked({ 'test/a.js': tests, 'test/z.js': `it('z', () => {});` }, 'mocha', ['--workers', '1']);
+  expect(run.report.cases.find(({ name }) => name === 'a')?.verdict, run.printed).toBe('flaky');
+  expect(run.code).toBe(1);
+});
+
+test('a root hook of mocha can be quarantined by the name in the report', needs('mocha'), async () => {
+  const known = join((await projectFolder({ known: 'test/z.js#"after all" hook*' })).path, 'known');
+  const files = {
+    'test/a.js': `it('a', () => {});\nafter(() => { throw new Error(); });`,
+    'test/z.js': `it('z', () => {});`,
+  };
+  const run = await runUnasked(files, 'mocha', ['--quarantine', known]);
+  expect(run.code, run.printed).toBe(0);
+});

@@ -564,6 +564,13 @@ test.for([
   expect(run.cases, run.printed).toEqual([expect.stringMatching(/^(test_a#test_a|spec.*) passed$/)]);
 });
 
+test.for([
+  `kept=$(command -v node); chmod +x own/node; PATH=$PWD/own:$PATH; "$kept" -p 1 >>${LOG}; node >>${LOG}`,
+  `ln -s "$(command -v node)" link; ./link -p 1 >>${LOG}`,
+])('a path from PATH keeps its program: %s', async (script) => {
+  await expectAsAlone({ 'own/node': '#!/bin/sh\necho own' }, script);
+});
+
 test('a start of pytest that only prints adds no case under xdist', needs('pytest'), async () => {
   const files = { 'test_a.py': 'def test_a(): pass', run: `${PYTEST} -n 2 --markers; ${PYTEST}` };
   expect((await runUnasked(files, 'sh run', ['--max-skipped', '0'])).code).toBe(0);

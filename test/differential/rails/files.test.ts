@@ -5,7 +5,7 @@ import { suiteOf } from '../../layers/test-runs/run/frameworks/suite-of.ts';
 import { startHere } from '../../support/command-line/command-here.ts';
 import { needs } from '../../support/needs/needs.ts';
 import { projectFolder } from '../../support/workloads/project-folder.ts';
-import { runScript } from '../commands/run-script.ts';
+import { runScript, runUnasked } from '../commands/run-script.ts';
 import { compareWithFramework } from '../compare-with-framework.ts';
 import { runWithQuarantine, UNCONFIRMED } from '../run-with-quarantine.ts';
 
@@ -188,6 +188,30 @@ end`;
     };
     expect(await runWith()).toEqual(['test/a_test.rb passed', 'test/b_test.rb failed']);
     expect(await runWith('--exclude', 'a_test')).toEqual(['test/b_test.rb failed']);
+  });
+
+  test.for([
+    ['a class that another file has opened first', testFile('A', 'include Shared')],
+    ['a nested description', 'require "minitest/spec"\ndescribe("B") { describe("inner") { include Shared } }'],
+  ] as const)('the test of a module belongs to the file that includes it in %s', async ([, source]) => {
+    const files = {
+      ...application('module ::Shared; def test_shared = flunk; end'),
+      'test/a_test.rb': testFile('A', 'test("passes") { }'),
+      'test/b_test.rb': source,
+    };
+    const { report, printed } = await runScript(files, RAILS_TEST.join(' '), ['--retries', '0', '--filter', 'b_test']);
+    expect(
+      report.cases.map((one) => `${one.test} ${one.verdict}`),
+      printed,
+    ).toEqual(['test/b_test.rb failed']);
+  });
+
+  test('reports the tests of processes that name only their class, as from Rails 7.2', async () => {
+    const helper = `parallelize(workers: 2)
+Minitest::CompositeReporter.prepend(Module.new { def prerecord(one, name) = super(Struct.new(:name).new(one.name), name) })`;
+    const files = { ...application(helper), 'test/a_test.rb': testFile('A', 'test("fails") { flunk }') };
+    const run = await runUnasked(files, RAILS_TEST.join(' '), ['--retries', '0', '--filter', 'a_test']);
+    expect(run.cases, run.printed).toEqual(['A#test_fails failed']);
   });
 
   test('a file has no result if its process is interrupted', async () => {

@@ -29,10 +29,10 @@ export async function readQuarantine(file: string): Promise<Quarantine> {
   // Their other subtests are cases of their own, and still count.
   const isParentOfListed = matcherOf(entries.flatMap(parentsOf));
   const isParentInNode = matcherOf(entries.flatMap(parentsInNode));
+  const isListedHook = matcherOf(entries.flatMap(hookNamedBy));
   const isQuarantined: Quarantine['isQuarantined'] = (test, one) => {
     const name = qualifiedName(one);
-    // An entry such as `test/slow*` matches the name of a shared hook only by that of the file which reports it.
-    if (one.isShared) return isListed(name) && !isListed(`${one.suite}#`);
+    if (one.isShared) return isListedHook(one.name);
     const names = [
       test.id,
       test.id.replace(PYTEST_PARAMETERS, '$1'),
@@ -63,6 +63,12 @@ function parentsOf(name: string): readonly string[] {
   const [, suite = '', path = ''] = GO_SUBTEST.exec(name) ?? [];
   const parents = Array.from(path.matchAll(/\//g), ({ index }) => path.slice(0, index));
   return parents.filter((parent) => !parent.includes('*')).map((parent) => suite + parent);
+}
+
+/** Returns what an entry says about the name of a shared hook. Its file does not count, because any file may report it. */
+function hookNamedBy(entry: string): readonly string[] {
+  const [, name = entry.startsWith('*') ? entry : ''] = /#(.*)/.exec(entry) ?? [];
+  return name === '' || (name === '*' && entry !== '*') ? [] : [name];
 }
 
 /** Returns the parents of a subtest in Node: `a.js#p > b > c` has `a.js#p` and `a.js#p > b`. */

@@ -155,7 +155,7 @@ unset QUORATE_TEST_STARTS QUORATE_TEST_IN QUORATE_TEST_OUT QUORATE_TEST_BUILD QU
 case $* in *"$_starts/bin/"*)
   for _word; do
     shift
-    case $_word in "$_starts"/bin/*) read -r _word <"$_starts/programs/${_word##*/}" ;; esac
+    case $_word in "$_starts"/bin/*) [ ! -f "$_word" ] || read -r _word <"$_starts/programs/${_word##*/}" ;; esac
     set -- "$@" "$_word"
   done
   ;;

@@ -1,11 +1,15 @@
 # Stands in front of a program in the PATH of a script, under the name of that program. See shim-entry and
 # ../../scripts/hooks.ts.
+# shellcheck disable=SC2154 # shim-entry sets `_shim`.
 
-_name=${0##*/}
-_shims=${0%/*}
+_name=${_shim##*/}
+_shims=${_shim%/*}
+_first=$(command -v "$_name")
 while [ "${PATH#*"$_shims:"}" != "$PATH" ]; do PATH=${PATH%%"$_shims:"*}${PATH#*"$_shims:"}; done
-# A script may have kept the path of this file, and start it with another PATH.
-_program=$(command -v "$_name") && [ "$_program" != "$0" ] || read -r _program <"$_shims/../programs/$_name"
+# If PATH does not lead to this file, the script has kept its path, and means the program that it had then.
+_program=
+[ "$_first" != "$_shim" ] || _program=$(command -v "$_name")
+[ -n "$_program" ] && [ "$_program" != "$_shim" ] || read -r _program <"$_shims/../programs/$_name"
 
 # The script may have replaced the variables that load the hooks of Node and Python.
 restore_hooks() {

@@ -151,12 +151,12 @@ module QuorateRails
       # Only a divided run is sure to have one class after the other.
       finish_class(@current) if IS_DIVIDED && @current && @current != test_class
       @current = test_class
-      file = @files.of_test(test_class, name)
+      file = @files.of_test(test_class.name, name)
       QuorateStep.emit('start', test: file, name: name.to_s) if file
     end
 
     def record(result)
-      file = @files.of_result(result) || @first_file
+      file = @files.of_test(result.class_name, result.name, result.source_location&.first) || @first_file
       one = { suite: result.class_name.to_s, name: result.name.to_s, file: file, ms: 1000 * result.time.to_f }
       (@cases[file] ||= []) << one.merge(outcome_of(result, file))
       finish_file(file) if QuorateStep::WHOLE

@@ -3,15 +3,44 @@
 require_relative 'quorate_step'
 
 module QuorateRails
-  # Knows which file has each test. Several files may add tests to one class, or describe classes with the same name.
-  class TestFiles
-    TEST_FILE = /_(?:test|spec)\.rb\z/.freeze
+  # Notes which file has created each class of tests, and which has given it each test. The source of a test does not
+  # show that if a module or a macro defines it, and several files may add tests to one class.
+  module Origins
+    TEST_FILE = %r{(?:_test|_spec|/test_(?!helper|case)\w+)\.rb\z}.freeze
+    CLASSES = {}.compare_by_identity
+    TESTS = {}.compare_by_identity
+    # Runs at the end of each `class` statement.
+    TRACE = TracePoint.new(:end) do |point|
+      next unless defined?(Minitest::Runnable) && Class === point.self && Minitest::Runnable >= point.self
 
+      Minitest::Runnable.singleton_class.prepend(Origins)
+      next unless TEST_FILE.match?(point.path)
+
+      tests = TESTS[point.self] ||= {}
+      point.self.public_instance_methods.grep(/\Atest_/).each { |name| tests[name.to_s] ||= point.path }
+    end
+    TRACE.enable
+
+    # Returns the path of the file that has a test.
+    def self.of(test_class, name)
+      TESTS.dig(test_class, name.to_s) || CLASSES[test_class] || test_class.instance_method(name).source_location.first
+    end
+
+    def inherited(test_class)
+      paths = caller_locations.map { |location| location.path.to_s }
+      CLASSES[test_class] = paths.grep(TEST_FILE).first
+      super
+    end
+  end
+
+  # The tests of all loaded classes, by their files.
+  class TestFiles
     def initialize(classes)
-      with_tests = classes.reject { |one| one.runnable_methods.empty? }
-      # A result names only its class. The first file of a name also has the tests that helpers define.
-      @by_name = with_tests.group_by(&:name).transform_values { |same| files_with(same) }
-      @by_class = with_tests.to_h { |one| [one, one.runnable_methods.group_by { |name| of_test(one, name) }] }
+      Origins::TRACE.disable
+      @by_class = classes.to_h do |one|
+        [one, one.runnable_methods.group_by { |name| QuorateStep.path_in_project(Origins.of(one, name)) }]
+      end
+      @by_class.reject! { |_, tests| tests.empty? }
     end
 
     def all
@@ -23,12 +52,12 @@ module QuorateRails
       @by_class.transform_values(&:keys)
     end
 
-    def of_test(test_class, name)
-      choose(test_class.name, location_of(test_class, name)) if @by_name.key?(test_class.name)
-    end
-
-    def of_result(result)
-      choose(result.class_name, result.source_location) if @by_name.key?(result.class_name)
+    # Returns the file of a test, or nil if it is not known. Rails passes on only the name of its class.
+    # The source tells the tests of equally named descriptions apart.
+    def of_test(class_name, name, source = nil)
+      files = by_names.fetch([class_name, name.to_s], [])
+      own = source && QuorateStep.path_in_project(source)
+      files.include?(own) ? own : files.first
     end
 
     # Removes the tests of all other files.
@@ -42,44 +71,16 @@ module QuorateRails
 
     private
 
+    def by_names
+      @by_names ||= @by_class.each_with_object({}) do |(test_class, tests), files|
+        tests.each { |file, names| names.each { |name| (files[[test_class.name, name.to_s]] ||= []) << file } }
+      end
+    end
+
     def leave_out(test_class, names)
       test_class.singleton_class.prepend(Module.new do
         define_method(:runnable_methods) { equal?(test_class) ? super() - names : super() }
       end)
-    end
-
-    def choose(name, location)
-      file = path_of(location)
-      @by_name[name].include?(file) ? file : @by_name[name].first
-    end
-
-    def files_with(classes)
-      own = classes.flat_map do |one|
-        names = one.runnable_methods.select { |name| one.instance_method(name).owner == one }
-        names.map { |name| path_of(location_of(one, name)) }
-      end
-      classes.map { |one| main_file(one) }.sort | own.grep(TEST_FILE)
-    end
-
-    def main_file(test_class)
-      path_of(definition_of(test_class) || location_of(test_class, test_class.runnable_methods.min))
-    end
-
-    # Returns where a class is defined, or nil if it is no constant, like the classes that `describe` creates.
-    def definition_of(test_class)
-      name = Module.instance_method(:name).bind(test_class).call
-      location = Object.const_source_location(name) if name
-      location if location&.first
-    rescue NameError
-      nil
-    end
-
-    def location_of(test_class, name)
-      test_class.instance_method(name).source_location
-    end
-
-    def path_of(location)
-      QuorateStep.path_in_project(location&.first.to_s)
     end
   end
 end
