@@ -48,8 +48,8 @@ function isQuarantineUnconfirmed({ test, runs, evidence }: TaskMember, rules: Ve
 
 /**
  * Returns the tests whose cases look flaky, although no attempt has passed. That happens if two cases cannot both pass,
- * as when they race for a port. Tests count together if they have the same unit and group. A shared hook makes all tests of
- * its unit count together.
+ * as when they race for a port. Tests count together if they have the same unit and group. A shared hook makes all
+ * tests of its unit count together.
  */
 export function failingInTurns(members: readonly TaskMember[], rules: VerdictRules): readonly Test[] {
   const retried = members.filter(

@@ -65,10 +65,14 @@ function parentsOf(name: string): readonly string[] {
   return parents.filter((parent) => !parent.includes('*')).map((parent) => suite + parent);
 }
 
-/** Returns what an entry says about the name of a shared hook. Its file does not count, because any file may report it. */
+/**
+ * Returns what an entry says about the name of a shared hook. Any file may report such a hook, so the entry's file does
+ * not count. The rest must then begin like the name of a hook, or `a.js#*all*` would excuse it too.
+ */
 function hookNamedBy(entry: string): readonly string[] {
-  const [, name = entry.startsWith('*') ? entry : ''] = /#(.*)/.exec(entry) ?? [];
-  return name === '' || (name === '*' && entry !== '*') ? [] : [name];
+  const [, name] = /#(\*?"(?:before|after) all".*)/.exec(entry) ?? [];
+  if (name !== undefined) return [name];
+  return entry.startsWith('*') ? [entry.replace(/^\*#/, '')] : [];
 }
 
 /** Returns the parents of a subtest in Node: `a.js#p > b > c` has `a.js#p` and `a.js#p > b`. */

@@ -50,3 +50,17 @@ it.each([
   const test = { id: 'x/p#TestA', suite: 'x/p', name: 'TestA', group: 'x/p' };
   expect(await excused(content, test, ['TestA', 'TestA/b', 'TestA/b/c', 'TestA/d'])).toEqual(expected);
 });
+
+it.each([
+  ['a.js#*all*', false],
+  ['z.js', false],
+  ['z.js#*', false],
+  ['*z.js*', false],
+  ['a.js#"after all" hook*', true],
+  ['*after all*', true],
+  ['*#*after all*', true],
+])('the entry %s excuses a shared hook: %s', async (list, expected) => {
+  const { isQuarantined } = await readQuarantine(join((await projectFolder({ list })).path, 'list'));
+  const file = { id: 'z.js', suite: 'z.js', name: null, group: 'z.js' };
+  expect(isQuarantined(file, { suite: 'z.js', name: '"after all" hook in "{root}"', isShared: true })).toBe(expected);
+});
