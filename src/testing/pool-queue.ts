@@ -335,7 +335,9 @@ export class PoolQueue {
   /** Makes a unit of its own from the tests that never ran, because an earlier test of their unit always crashed. */
   #detachUnreached(task: Task): void {
     const unreached = task.members.filter(({ runs }) => runs.length === 0);
-    if (this.#options.runsUnreached) this.#detach(task, unreached);
+    const detached = this.#options.runsUnreached ? this.#detach(task, unreached) : null;
+    // Their batch then counts as a retry, so they do not find what the crash has left.
+    if (detached !== null) detached.starts = task.starts;
   }
 
   /**

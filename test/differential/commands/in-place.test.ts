@@ -524,9 +524,16 @@ test.for(['rake spec', 'ruby bin/rspec', 'rake test'])(
   async (command) => {
     const files = {
       Rakefile: `require 'rspec/core/rake_task'\nrequire 'rake/testtask'\nRSpec::Core::RakeTask.new\nRake::TestTask.new`,
-      'bin/rspec': `require 'rspec/core'\nRSpec::Core::Runner.invoke`,
+      'bin/rspec': `require 'rspec/core'
+class RSpec::Core::Runner; alias former run_specs; def run_specs(groups) = former(groups); end
+RSpec::Core::Runner.invoke`,
       'spec/a_spec.rb': `RSpec.describe('a') { it('b') { expect(ENV['RUBYOPT'].to_s).to eq('') }; it('c') {} }`,
-      'test/test_a.rb': `require 'minitest/autorun'\nclass A < Minitest::Test; def test_b; end; def test_c; end; end`,
+      'test/test_a.rb': `require 'minitest/autorun'
+class << Minitest
+  alias former_run __run; def __run(*all) = former_run(*all)
+  alias former_init init_plugins; def init_plugins(options) = former_init(options)
+end
+class A < Minitest::Test; def test_b; end; def test_c; end; end`,
     };
     const run = await expectAsAlone(files, `unset TEST; ${command} && echo deployed >>${LOG}; false`);
     expect(
@@ -620,6 +627,7 @@ test.each(['--detectOpenHandles', '--runner=./runner.js'])(
 test.for([
   ['', 'sys.exit(3)', 'True'],
   [noteInPython("'loaded'"), 'pass', 'True'],
+  [`import atexit\n@atexit.register\ndef end(): ${noteInPython("'ended'")}`, 'pass', 'True'],
   ['failed = []', 'failed.append(1)', 'not failed'],
   ['class State: ok = True', 'setattr(State, "ok", False)', 'State.ok'],
   ['', 'os._exit(0)', 'True'],

@@ -69,6 +69,18 @@ def inner(session):
   expect(run.cases, run.printed).toEqual(['flaky#flaky flaky', 'inner#inner passed', 'tests#tests failed']);
 });
 
+test('a session that ends nox fails, although another nox in it has passed', needs('nox'), async () => {
+  const noxfile = `import nox, sys
+@nox.session(python=False)
+def known(session): session.error('broken')
+@nox.session(python=False)
+def tests(session):
+    session.log('Session tests was successful.')
+    sys.exit(3)`;
+  const { summary } = await (await suiteOf({ 'noxfile.py': noxfile }, ['nox'])).run();
+  expect(summary).toEqual([expect.stringMatching(/^failed known/), expect.stringMatching(/^failed tests/)]);
+});
+
 describe.for(['tox', 'nox'] as const)('the environments of %s', (tool) => {
   const filesOf = (first: string, second: string, stopsEarly: boolean) => ({
     'tox.ini': `[tox]

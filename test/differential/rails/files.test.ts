@@ -206,6 +206,17 @@ end`;
     ).toEqual(['test/b_test.rb failed']);
   });
 
+  test('the quarantine of a file does not excuse a test that it shares with an equally named description', async () => {
+    const described = (value: boolean) =>
+      `require "test_helper"\nrequire "minitest/spec"\ndescribe("A") { include Shared; def value = ${value} }`;
+    const files = {
+      ...application('module ::Shared; def test_shared = assert(value); end'),
+      'test/a_test.rb': described(true),
+      'test/b_test.rb': described(false),
+    };
+    expect(await runWithQuarantine(RAILS_TEST.join(' '), files, 'test/a_test.rb')).toMatch(/^1 .*1 failed/s);
+  });
+
   test('reports the tests of processes that name only their class, as from Rails 7.2', async () => {
     const helper = `parallelize(workers: 2)
 Minitest::CompositeReporter.prepend(Module.new { def prerecord(one, name) = super(Struct.new(:name).new(one.name), name) })`;

@@ -100,6 +100,15 @@ it('runs the tests of a unit that a quarantined failure has kept from running', 
   expect(run).toMatchObject({ verdicts: 'quarantined failed', conclusion: 'failed' });
 });
 
+it('restores the workspace for the tests of a unit that a crash has kept from running', () => {
+  const tests = testsOf('ab').map((test) => ({ ...test, unit: 'file' }));
+  const scheduler = new Scheduler({ tests, retries: 0, runsUnreached: true, batching: fixedSize({ size: 100 }) });
+  const worker = { id: '0', machine: '0', pool: '' };
+  scheduler.join(worker);
+  scheduler.finish(scheduler.next(worker, 0)!, { ...exited(''), hasFailed: true, unfinished: { test: 'a' } }, 1);
+  expect(scheduler.next(worker, 1)).toMatchObject({ tests: [{ id: 'b' }], isRetry: true });
+});
+
 describe('a test without a result of its own', () => {
   const failing = (ids: string, flag: 'isUncompleted' | 'needsSuite'): BatchOutcome => ({
     end: 'exited',

@@ -70,12 +70,15 @@ function parentsOf(name: string): readonly string[] {
  * not count. The rest must then begin like the name of a hook, or `a.js#*all*` would excuse it too.
  */
 function hookNamedBy(entry: string): readonly string[] {
-  const [, name] = /#(\*?"(?:before|after) all".*)/.exec(entry) ?? [];
+  const [, name] = /#("(?:before|after) all".*)/.exec(entry) ?? [];
   if (name !== undefined) return [name];
   return entry.startsWith('*') ? [entry.replace(/^\*#/, '')] : [];
 }
 
-/** Returns the parents of a subtest in Node: `a.js#p > b > c` has `a.js#p` and `a.js#p > b`. */
+/**
+ * Returns the parents of a subtest in Node: `a.js#p > b > c` has `a.js#p` and `a.js#p > b`. A wildcard does no harm,
+ * because they excuse only a test without a failure of its own.
+ */
 function parentsInNode(entry: string): readonly string[] {
   return Array.from(entry.matchAll(/ > /g), ({ index }) => entry.slice(0, index));
 }

@@ -27,6 +27,8 @@ export interface EnvironmentLog {
    * what another one has printed within an environment.
    */
   readEnd(line: string, name: string): EnvironmentEnd | undefined;
+  /** Returns whether a line is part of the summary. Only a tool whose environments can end its process has this. */
+  readonly isSummary?: (line: string) => boolean;
 }
 
 /** What the output shows about one environment. */
@@ -48,7 +50,7 @@ export async function readEnvironments(
   const observed = (await readResults(tests, step)).results;
   const ms = (await durationOf(step)) / tests.length;
   const results = new Map<string, TestResult>();
-  const running = tests.findLast(({ id }) => sections.has(id) && sections.get(id)?.end === undefined);
+  const running = findRunning(log, tests, sections, step);
   for (const test of tests) {
     const { lines = [], end: stated } = sections.get(test.id) ?? {};
     // A session can end the whole process, and a setting of the tool can keep it from naming any environment.
@@ -73,6 +75,22 @@ export async function readEnvironments(
 export function textAfter(line: string, text: string): string | undefined {
   const at = line.lastIndexOf(text);
   return at < 0 ? undefined : line.slice(at + text.length);
+}
+
+/** Returns the environment in which the process has ended, if it has not come to its regular end. */
+function findRunning(
+  log: EnvironmentLog,
+  tests: readonly Test[],
+  sections: ReadonlyMap<string, Section>,
+  { exitCode }: TestStepResult,
+): Test | undefined {
+  const started = tests.filter(({ id }) => sections.has(id));
+  const unended = started.findLast(({ id }) => sections.get(id)?.end === undefined);
+  if (unended !== undefined || !exitCode || log.isSummary === undefined) return unended;
+  // Without a summary, the line about the end of the last environment may be that of another tool within it.
+  const last = started.at(-1);
+  const { lines = [], end } = (last && sections.get(last.id)) ?? {};
+  return end?.status === 'failed' || lines.some(log.isSummary) ? undefined : last;
 }
 
 function endOfProcess({ exitCode }: TestStepResult): EnvironmentEnd | undefined {

@@ -96,9 +96,9 @@ function withoutRetriesOfSteps(read: BatchResults, term: string): BatchResults {
   return { ...read, results, ...(error !== undefined && { error }) };
 }
 
-/** Returns whether nothing that the user has asked for needs the list of environments. */
-export function mayRunWhole(request: FrameworkRequest): boolean {
-  return !request.needsList && !request.hasConsent && !isSplitRequested(request);
+/** Returns whether the user has asked for something that needs the list of environments. */
+export function needsEnvironments(request: FrameworkRequest): boolean {
+  return request.needsList || request.hasConsent === true || isSplitRequested(request);
 }
 
 /** Returns whether these commands use or remove the coverage data that other environments write. */

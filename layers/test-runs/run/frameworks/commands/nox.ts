@@ -5,7 +5,7 @@ import { parseJsonOrNull } from '../../../../../src/base/parse-json.ts';
 import type { Framework, FrameworkRequest } from '../common/framework.ts';
 import { findFramework } from '../common/invocation.ts';
 import { type EnvironmentEnd, textAfter } from './environment-results.ts';
-import { environmentsFramework, flagsOf, mayRunWhole, sharesCoverage, sortArguments } from './environments.ts';
+import { environmentsFramework, flagsOf, needsEnvironments, sharesCoverage, sortArguments } from './environments.ts';
 import { NotDivided } from '../common/not-divided.ts';
 import { textOfFiles } from './whole-command.ts';
 
@@ -21,7 +21,7 @@ const FLAGS = {
 };
 const IMPORT = /(?:^|;)[ \t]*(?:from +([\w.]+) +)?import +(\([^)]*\)|[^\n;#]*)/gm;
 /** Matches code that acts when the noxfile is loaded, which listing its sessions does once more. */
-const ACTS_WHEN_LOADED = /^(?:(?!nox\.|sys\.path\.)[\w.]+\(|(?:with|try)\b)/m;
+const ACTS_WHEN_LOADED = /^(?:(?!nox\.|sys\.path\.)[\w.]+\(|(?:with|try|@atexit)\b)/m;
 const Sessions = z.array(z.object({ session: z.string() }));
 
 /**
@@ -36,7 +36,7 @@ export function detectNox(request: FrameworkRequest): Framework | null {
   if (/\.notify\(|\brequires\s*=/.test(noxfile)) throw new NotDivided('its sessions start each other');
   if (/\bstop_on_first_error\s*=(?!\s*False\s*(?:#|$))/m.test(noxfile))
     throw new NotDivided('it stops after a failed session');
-  if (mayRunWhole(request) && ACTS_WHEN_LOADED.test(noxfile))
+  if (!needsEnvironments(request) && ACTS_WHEN_LOADED.test(noxfile))
     throw new NotDivided('its noxfile acts when it is loaded; --workers N divides it');
   // Each session is a top-level function. If any session shares coverage data, all must run on one worker.
   const isOneUnit = noxfile.split(/^(?=def )/m).some(sharesCoverage);
@@ -58,6 +58,7 @@ export function detectNox(request: FrameworkRequest): Framework | null {
     run: (names) => nox(...(names ? ['-s', ...names] : args.selecting)),
     isStart: (line, name) => line.endsWith(`nox > Running session ${name}`),
     readEnd,
+    isSummary: (line) => line.startsWith('nox > * '),
   });
 }
 

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { Framework, FrameworkRequest } from '../common/framework.ts';
 import { findFramework } from '../common/invocation.ts';
 import { type EnvironmentEnd, textAfter } from './environment-results.ts';
-import { environmentsFramework, flagsOf, mayRunWhole, sharesCoverage, sortArguments } from './environments.ts';
+import { environmentsFramework, flagsOf, needsEnvironments, sharesCoverage, sortArguments } from './environments.ts';
 import { NotDivided } from '../common/not-divided.ts';
 
 const FLAGS = {
@@ -55,7 +55,7 @@ export function detectTox(request: FrameworkRequest): Framework | null {
   if (variables.some((pair) => FAILS_FAST.test(pair))) throw new NotDivided(STOPS_EARLY);
   if (variables.some((pair) => RESULT_JSON.test(pair)))
     throw new NotDivided('it writes one report of all environments');
-  if (mayRunWhole(request) && existsSync(join(request.folder, 'toxfile.py')))
+  if (!needsEnvironments(request) && existsSync(join(request.folder, 'toxfile.py')))
     throw new NotDivided('listing its environments would run the hooks of toxfile.py; --workers N divides it');
   const hasSubcommand = /^(r|run|p|run-parallel)$/.test(found.args[0] ?? '');
   const args = sortArguments(found.args.slice(hasSubcommand ? 1 : 0), FLAGS);

@@ -4,6 +4,8 @@ import type { CaseResult } from '../../../../../src/testing/test.ts';
 const MARKED = /^(?<indent> *)(?<mark>[✔✘✖﹣⚠▶]|- \[(?:skip|todo)\]) (?:\[(?:expected fail\]|fail\]:) )?(?<text>.*)/;
 const SUFFIX = / \([\d.]{1,20}m?s\)(?: # .*)?$| (?:Error thrown in|Rejected promise returned by) test$/;
 const SUMMARY = /^ {2}\d+ tests? (?:passed|failed)$|^ℹ suites (?<suites>\d+)$/;
+/** mocha prints the same marks, but its plugin reports its cases. */
+const SUMMARY_OF_MOCHA = /^ {2}\d+ passing \(/;
 
 /**
  * Reads the cases that AVA and `node --test` print for people. Other tools use such marks too, so the cases count only
@@ -30,7 +32,8 @@ export async function readMarks(lines: AsyncIterable<string>): Promise<readonly 
         if (!isGroup || suites < 0) cases.push(result);
       }
       pending = [];
-    } else if (mark === '▶') open.add(indent + name);
+    } else if (SUMMARY_OF_MOCHA.test(line)) pending = [];
+    else if (mark === '▶') open.add(indent + name);
     // Linters print `⚠` and `✖` too, so these marks count only with a test's suffix, such as its duration.
     else if (mark !== undefined && !isRepeated && (!'⚠✖'.includes(mark) || name !== text)) {
       const isSkipped = !'✔✘✖'.includes(mark) || text.includes('ms) # ');

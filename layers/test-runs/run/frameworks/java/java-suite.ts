@@ -139,11 +139,17 @@ find . -type f -path '*/src/*[tT]est/*' ! -path '*/src/*/src/*' | sort >"$QUORAT
 
 /** Returns the expressions for the entries of the quarantine, and for the classes of the modules that these name. */
 function patternsOfQuarantine(entries: readonly string[], listed: readonly Test[]): readonly string[] {
-  const patterns = entries.map(patternOfEntry);
+  const patterns = entries.flatMap(withNamesInBuild).map(patternOfEntry);
   const modules = [...new Set(listed.map(({ group }) => group))].filter((group) =>
     patterns.some((pattern) => RE2JS.matches(pattern, group.replace(/^\.\//, ''))),
   );
   return [...patterns, ...listed.flatMap(({ id, group }) => (modules.includes(group) ? patternOfEntry(id) : []))];
+}
+
+/** Adds what the build calls a case that our report has numbered as a namesake, or has named after its class. */
+function withNamesInBuild(entry: string): readonly string[] {
+  const unnumbered = entry.replace(/ \(\d+\)$/, '');
+  return [...new Set([entry, unnumbered, unnumbered.replace(/(?<![^ ])([^ #]+)#\1$/, '$1#')])];
 }
 
 /** Returns Java's regular expression for an entry of the quarantine, without the label that it may have in a script. */

@@ -53,6 +53,7 @@ it.each([
 
 it.each([
   ['a.js#*all*', false],
+  ['a.js#*"after all" hook*', false],
   ['z.js', false],
   ['z.js#*', false],
   ['*z.js*', false],

@@ -14,6 +14,16 @@ module QuorateRails
   class << self
     attr_reader :reporter
 
+    def install
+      QuorateStep.wrap(Minitest.singleton_class, :init_plugins) do |init_plugins, options|
+        init_plugins.call(options).tap { take_over(options) }
+      end
+    end
+
+    def minitest_loaded?
+      defined?(Minitest) && Minitest.respond_to?(:init_plugins)
+    end
+
     # Runs when all tests are loaded, and none has started.
     def take_over(options)
       return unless QuorateStep::WHOLE || claim
@@ -24,6 +34,7 @@ module QuorateRails
 
       files.keep_only(QuorateStep::BATCH) if QuorateStep::BATCH
       Minitest.parallel_executor = (own_databases? ? WorkerExecutor : Executor).new if IS_DIVIDED
+      Minitest.singleton_class.prepend(Completion)
       Minitest.reporter << (@reporter = Reporter.new(files))
       # Asking classes for their tests has drawn random numbers, from which Minitest takes the order of the classes.
       srand(options[:seed])
@@ -151,15 +162,15 @@ module QuorateRails
       # Only a divided run is sure to have one class after the other.
       finish_class(@current) if IS_DIVIDED && @current && @current != test_class
       @current = test_class
-      file = @files.of_test(test_class.name, name)
+      file = @files.of_test(test_class.name, name).first
       QuorateStep.emit('start', test: file, name: name.to_s) if file
     end
 
     def record(result)
-      file = @files.of_test(result.class_name, result.name, result.source_location&.first) || @first_file
-      one = { suite: result.class_name.to_s, name: result.name.to_s, file: file, ms: 1000 * result.time.to_f }
-      (@cases[file] ||= []) << one.merge(outcome_of(result, file))
-      finish_file(file) if QuorateStep::WHOLE
+      files = @files.of_test(result.class_name, result.name, result.source_location&.first)
+      # If it is not known which file has a failure, the quarantine of one must not excuse it.
+      files = files.take(1) if result.passed? || result.skipped? || QuorateStep::WHOLE
+      (files.empty? ? [@first_file] : files).each { |file| add(result, file) }
     end
 
     def report
@@ -171,6 +182,12 @@ module QuorateRails
     end
 
     private
+
+    def add(result, file)
+      one = { suite: result.class_name.to_s, name: result.name.to_s, file: file, ms: 1000 * result.time.to_f }
+      (@cases[file] ||= []) << one.merge(outcome_of(result, file))
+      finish_file(file) if QuorateStep::WHOLE
+    end
 
     def outcome_of(result, file)
       return { status: 'passed' } if result.passed?
@@ -192,12 +209,8 @@ module QuorateRails
     end
   end
 
-  # Extends the functions of the module Minitest.
-  module Hooks
-    def init_plugins(options)
-      super.tap { QuorateRails.take_over(options) }
-    end
-
+  # Tells the reporter that Minitest has run all tests.
+  module Completion
     # Minitest also reports after an interruption. These two functions, of versions 5 and 6, return only without one.
     %i[__run run_all_suites].each do |name|
       define_method(name) { |*arguments| super(*arguments).tap { QuorateRails.reporter&.has_run_all = true } }
@@ -205,14 +218,14 @@ module QuorateRails
   end
 end
 
-if defined?(Minitest)
-  Minitest.singleton_class.prepend(QuorateRails::Hooks)
+if QuorateRails.minitest_loaded?
+  QuorateRails.install
 else
   # Requiring Minitest here could activate another version than Bundler would choose, so this waits for its definition.
-  TracePoint.new(:class) do |point|
-    next unless Module.instance_method(:name).bind(point.self).call == 'Minitest'
+  TracePoint.new(:end) do |point|
+    next unless Module.instance_method(:name).bind(point.self).call == 'Minitest::Runnable'
 
-    point.self.singleton_class.prepend(QuorateRails::Hooks)
+    QuorateRails.install
     point.disable
   end.enable
 end

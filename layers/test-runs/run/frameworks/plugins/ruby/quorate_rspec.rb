@@ -152,6 +152,13 @@ module QuorateRSpec
   class Observer < Listener
     NOTIFICATIONS = %i[example_passed example_pending example_failed].freeze
 
+    def self.install
+      QuorateStep.wrap(RSpec::Core::Runner, :run_specs) do |run_specs, groups|
+        RSpec.configuration.reporter.register_listener(new, *NOTIFICATIONS) unless RSpec.configuration.dry_run?
+        run_specs.call(groups)
+      end
+    end
+
     private
 
     def add(example, outcome)
@@ -175,12 +182,6 @@ module QuorateRSpec
   # Takes over once RSpec has loaded all files and applied its filters.
   module Runner
     def run_specs(groups)
-      if QuorateStep::WHOLE
-        reporter = RSpec.configuration.reporter
-        reporter.register_listener(Observer.new, *Observer::NOTIFICATIONS) unless RSpec.configuration.dry_run?
-        return super
-      end
-
       selected = groups.reject { |group| group.descendant_filtered_examples.empty? }
       files = selected.group_by { |group| QuorateRSpec.file_of(group) }
       return list(files.keys) unless QuorateStep::BATCH
@@ -225,4 +226,4 @@ end
 if ENV.key?('QUORATE_TEST_SPEC_OPTS')
   ENV['SPEC_OPTS'] = ENV.delete('QUORATE_TEST_SPEC_OPTS').yield_self { |options| options unless options.empty? }
 end
-RSpec::Core::Runner.prepend(QuorateRSpec::Runner)
+QuorateStep::WHOLE ? QuorateRSpec::Observer.install : RSpec::Core::Runner.prepend(QuorateRSpec::Runner)

@@ -57,6 +57,15 @@ module QuorateStep
       utf8_of(text.to_s).strip.gsub(/\s*\n\s*/, ' ')
     end
 
+    # Replaces a method by a block, which gets the former method and the argument. With `prepend`, a program that later
+    # gives the method an alias and calls it would never return.
+    def wrap(owner, name)
+      former = owner.instance_method(name)
+      former = former.super_method until former.owner == owner
+      owner.send(:remove_method, name)
+      owner.send(:define_method, name) { |argument| yield former.bind(self), argument }
+    end
+
     def measures_coverage?
       defined?(::Coverage) && (!::Coverage.respond_to?(:running?) || ::Coverage.running?)
     end

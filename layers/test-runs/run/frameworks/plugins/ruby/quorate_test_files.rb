@@ -52,12 +52,12 @@ module QuorateRails
       @by_class.transform_values(&:keys)
     end
 
-    # Returns the file of a test, or nil if it is not known. Rails passes on only the name of its class.
-    # The source tells the tests of equally named descriptions apart.
+    # Returns the files that may have a test. Rails passes on only the name of its class, which several descriptions
+    # can have. The source of the test tells them apart, unless they share it.
     def of_test(class_name, name, source = nil)
       files = by_names.fetch([class_name, name.to_s], [])
       own = source && QuorateStep.path_in_project(source)
-      files.include?(own) ? own : files.first
+      files.include?(own) ? [own] : files.uniq
     end
 
     # Removes the tests of all other files.

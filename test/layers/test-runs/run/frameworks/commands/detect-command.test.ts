@@ -35,6 +35,7 @@ describe('a whole command', () => {
       "printf '  %s\\n' '⚠ lint' '✔ a (337ms)' '- [skip] b' '✘ [fail]: c Error thrown in test' '1 test failed'; exit 1",
       ['passed sh t#a', 'skipped sh t#b', 'failed sh t#c', 'failed sh t#sh t'],
     ],
+    ["printf '  %s\\n' '✔ of mocha' '1 passing (2ms)' '✔ of AVA' '1 test passed'", ['passed sh t#of AVA']],
   ])('lets the exit code of `%s` decide', async (script, summary) => {
     expect((await (await suiteOf({ t: script }, ['sh', 't'])).run()).summary).toEqual(summary);
   });

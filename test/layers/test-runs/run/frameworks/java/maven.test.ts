@@ -41,6 +41,17 @@ test('gives no module to a class that several have, so that the quarantine of on
   ]);
 });
 
+test.each([
+  ['p.A#m (2)', 'p.A#m'],
+  ['p.A#p.A', 'p.A#'],
+])('lets the build continue after the case that the report calls %s', async (entry, nameInBuild) => {
+  const maven = (await detectMaven({ ...requestFor('mvn test'), needsList: true, quarantined: [entry] }))!;
+  const tests = await maven.readList(await recorded(0, { list, build: '' }));
+  const patterns = maven.run(tests).files!['continue']!.split('\n');
+  const continuesAfter = (name: string) => patterns.some((pattern) => new RegExp(`^${pattern}$`).test(name));
+  expect([nameInBuild, 'p.A#other'].map(continuesAfter)).toEqual([true, false]);
+});
+
 test('assigns reports to their classes', async () => {
   const { results } = await read(0, { 'selected-1/TEST-p.A.xml': PASSED, 'selected-2/TEST-p.Generated.xml': PASSED });
   expect([...results]).toMatchObject([
