@@ -72,14 +72,15 @@ class Node:
         _started.add(self)
         return self
 
+    def up(self) -> Node:
+        """Waits until the node and its runner process have started, which needs no leader."""
+        wait_until(f"node {self.data.name} to start", self._is_up)
+        return self
+
     def ready(self) -> Node:
         def is_ready() -> bool:
-            if self.process.poll() is not None:
-                tail = " ".join(self.log.read_text(errors="replace")[-600:].split())
-                raise Failed(f"node {self.data.name} exited with {self.process.returncode}: {tail}")
             try:
-                is_current = self._written_at() != self._written_before
-                return is_current and self.api().request_once("GET", "/readyz").status == 200
+                return self._is_up() and self.api().request_once("GET", "/readyz").status == 200
             except OSError:
                 return False
 
@@ -112,6 +113,12 @@ class Node:
             while self._runner_pid() and time.time() < deadline:
                 time.sleep(0.05)
         _started.discard(self)
+
+    def _is_up(self) -> bool:
+        if self.process.poll() is not None:
+            tail = " ".join(self.log.read_text(errors="replace")[-600:].split())
+            raise Failed(f"node {self.data.name} exited with {self.process.returncode}: {tail}")
+        return self._written_at() != self._written_before
 
     def _written_at(self) -> int:
         file = self.data / "node.json"

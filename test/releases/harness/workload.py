@@ -47,7 +47,12 @@ class Cluster:
         """Starts nodes on the existing data folders, and waits until their runners have registered again."""
         self.nodes = []
         for folder in DATA_FOLDERS[self.name]:
-            self.add_node(folder, *(ANY_PORTS if self.name == "one" else [])).start()
+            self.add_node(folder, *(ANY_PORTS if self.name == "one" else []))
+        # The last node is drained. If it started long after the others, they would lose its runner, and so its drain.
+        *others, last = self.nodes
+        last.start().up()
+        for node in others:
+            node.start()
         for node in self.nodes:
             node.ready()
         wait_until("the runners", lambda: all(one["state"] != "lost" for one in self.runners_of_members()))
