@@ -24,7 +24,6 @@ export function noteEvidence(
  * that the quarantined cases explain could then have a second cause.
  */
 export function unconfirmedMembers(members: readonly TaskMember[], rules: VerdictRules): readonly TaskMember[] {
-  const unitOf = ({ test }: TaskMember): string => test.unit ?? test.id;
   const hasQuarantined = ({ test, runs }: TaskMember): boolean =>
     runs.some(hasFailure) && judge(test, '', runs, rules).some(({ verdict }) => verdict === 'quarantined');
   const quarantinedUnits = new Set(members.filter(hasQuarantined).map(unitOf));
@@ -55,7 +54,6 @@ export function failingInTurns(members: readonly TaskMember[], rules: VerdictRul
   const retried = members.filter(
     ({ test, runs }) => runs.length > 1 && runs.some(hasFailure) && !isWhollyQuarantined(test, rules),
   );
-  const unitOf = ({ test }: TaskMember): string => test.unit ?? test.id;
   const hasSharedHook = ({ runs }: TaskMember): boolean =>
     runs.some(({ cases }) => cases.some(({ isShared }) => isShared));
   const joined = new Set(retried.filter(hasSharedHook).map(unitOf));
@@ -103,4 +101,8 @@ function lacksCases(result: TestResult, earlier: readonly TestResult[]): boolean
   const failed = new Set(earlier.flatMap((run) => namesIn(run, 'failed')));
   const count = (run: TestResult): number => namesIn(run, 'passed').filter((name) => !failed.has(name)).length;
   return earlier.some((run) => count(run) > count(result));
+}
+
+function unitOf({ test }: TaskMember): string {
+  return test.unit ?? test.id;
 }

@@ -326,7 +326,9 @@ export class PoolQueue {
   #keepLaterSteps(task: Task, runs: ReadonlyMap<TaskMember, RecordedRun>): void {
     const last = task.members.findLastIndex((member) => {
       const run = runs.get(member);
-      return member.test.isStep !== true || run === undefined || hasFailure(run);
+      if (member.test.isStep !== true || run === undefined || hasFailure(run)) return true;
+      // A case that has failed earlier and was skipped now is still a failure.
+      return this.#failedCases(member.test, member.runs).length > 0;
     });
     const later = this.#detach(task, task.members.slice(last + 1));
     if (later !== null) later.queued = 0;

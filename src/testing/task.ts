@@ -108,14 +108,10 @@ export function membersForRecheck({ members, runs }: Task): readonly TaskMember[
   const mayPass = (run: RecordedRun): boolean =>
     run.mayBeUnreached === true || (!hasFailure(run) && run.cases.some(({ status }) => status === 'passed'));
   if (!runs.at(-1)?.hasFailed) return [];
-  return members.filter(
-    (member) => member.runs.slice(-1).some(mayPass) || (failedPatterns(member).length > 0 && !keepsFailing(member)),
-  );
-}
-
-/** Returns whether omitting a test's failed cases has not helped, as when their names differ in each process. */
-export function keepsFailing({ omitted }: TaskMember): boolean {
-  return omitted.length >= MAX_OMISSIONS;
+  // Omitting failed cases does not help if their names differ in each process.
+  const mayOmit = (member: TaskMember): boolean =>
+    failedPatterns(member).length > 0 && member.omitted.length < MAX_OMISSIONS;
+  return members.filter((member) => member.runs.slice(-1).some(mayPass) || mayOmit(member));
 }
 
 /** Returns one sample for each earlier run of a unit, which adds up the first attempts of its tests. */

@@ -254,6 +254,16 @@ describe('a framework stops after a failure', () => {
     const script = `playwright test -x; grep -c '<failure' r.xml >>${LOG}`;
     await expectAsAlone({ ...files, 'playwright.config.js': config }, script);
   });
+
+  test('Playwright, whose test then passes in a retry', needs('playwright'), async () => {
+    const failsOnce = `if (process.getBuiltinModule('fs').mkdirSync(process.env.SHARED + '/tried', { recursive: true })) throw new Error();`;
+    const files = {
+      'a.spec.js': `${IMPORT}\ntest('a', () => { ${failsOnce} });\ntest('b', () => {});`,
+      run: `playwright test -x && echo deployed >>${LOG}`,
+    };
+    const run = await runUnasked(files, 'sh run');
+    expect(run, run.printed).toMatchObject({ code: 0, log: ['deployed'] });
+  });
 });
 
 describe('jest', needs('jest'), () => {

@@ -399,12 +399,13 @@ describe('what a script puts around its framework', () => {
   });
 
   test.each([
-    ['|| true', 0],
-    ['', 1],
-  ])('`timeout` stops the tests, and the script decides what that means (%s)', async (ending, code) => {
+    ['TERM', '|| true', 0],
+    ['TERM', '', 1],
+    ['ABRT', '|| true', 0],
+  ])('`timeout -s %s` stops the tests, and the script decides what that means (%s)', async (signal, ending, code) => {
     const files = {
       'a.test.js': `${writing('began', '')} setInterval(() => {}, 1000);`,
-      run: `timeout 600 node --test & until [ -e began ]; do sleep 0.1; done; kill -ALRM $!; wait $! ${ending}`,
+      run: `ulimit -c 0; timeout -s ${signal} 600 node --test & until [ -e began ]; do sleep 0.1; done; kill -ALRM $!; wait $! ${ending}`,
     };
     const run = await runUnasked(files, 'sh run');
     expect(run.code, run.printed).toBe(code);
@@ -417,6 +418,24 @@ describe('what a script puts around its framework', () => {
     );
     expect(run.cases, run.printed).toEqual(BOTH);
     expect(run.code).toBe(0);
+  });
+
+  test('an argument that ends like the flag of that model does not hide the tests', async () => {
+    const run = await runUnasked({ ...PASSING, run: 'node --title=user-permission --test; true' }, 'sh run');
+    expect(run.printed).not.toContain('no known framework');
+  });
+
+  test('a later step whose program is missing fails the run, and not the worker', async () => {
+    const run = await runUnasked({ ...PASSING, run: 'node --test && no-such-program' }, 'sh run');
+    expect(run.code, run.printed).toBe(1);
+    expect(run.printed).not.toContain('cannot be started');
+  });
+
+  test('a script that replaces the shell of npm reads the output that it has redirected', async () => {
+    const ci = `exec > >(cat >log) 2>&1; reader=$!; node --test; exec >&- 2>&-; wait $reader; ! grep -q Warning log`;
+    const files = { ...packageWith('exec bash ci'), ci, 'a.test.js': `console.log('Warning');` };
+    const run = await runUnasked(files, 'npm test');
+    expect(run.code, run.printed).toBe(1);
   });
 
   test('a limit holds on every worker', async () => {

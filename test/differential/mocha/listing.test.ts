@@ -9,6 +9,11 @@ describe('with mocha', needs('mocha'), () => {
     expect(await suite.list()).toMatchObject([{ id: 'test/c.js' }]);
   });
 
+  test('lists the files although a handler of `exit` ends the process', async () => {
+    const source = `process.on('exit', () => process.exit()); it('a', () => {})`;
+    expect(await (await suiteOf({ 'test/a.js': source }, ['mocha'])).list()).toMatchObject([{ id: 'test/a.js' }]);
+  });
+
   test('runs the tests that a root hook adds to an empty suite', async () => {
     const late = `const suite = describe('b', () => {}); before(() => { suite.addTest(it('c', () => missing())); suite.parent.tests.pop(); });`;
     const suite = await suiteOf({ 'test/a.js': `it('a', () => {})`, 'test/b.js': late }, ['mocha']);

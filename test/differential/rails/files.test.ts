@@ -48,7 +48,7 @@ const TESTS = {
 test("pays") { assert_equal 1, 2 }
 test("ships") { skip "later" }`,
     ) +
-    testFile('ShelfTest', 'test("holds") { raise "no shelf" }') +
+    testFile('ShelfTest', 'test("holds") { flunk "no shelf \\xff" }') +
     testFile('KeyTest', 'setup { skip }; teardown { raise }; test("opens") { }'),
   'test/models/tax_test.rb': `${testFile('TaxTest', 'test("is fixed") { assert true }')}
 require "minitest/spec"

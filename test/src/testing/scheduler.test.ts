@@ -100,6 +100,16 @@ it('runs the tests of a unit that a quarantined failure has kept from running', 
   expect(run).toMatchObject({ verdicts: 'quarantined failed', conclusion: 'failed' });
 });
 
+it('fails a step whose failed case is skipped in the retry, although the step before it is quarantined', () => {
+  const tests = testsOf('ab').map((test) => ({ ...test, unit: 'all', isStep: true as const }));
+  const options = { tests, isQuarantined: ({ id }: { id: string }) => id === 'a' };
+  const skipped = new Map([...exited('a', 'a').results, ['b', { ms: 1, cases: [one('b', 'skipped')] }]]);
+  const run = play('', options, (ids, batch) =>
+    batch === 0 ? exited(ids, 'ab') : { end: 'exited', results: skipped },
+  );
+  expect(run).toMatchObject({ verdicts: 'quarantined failed', conclusion: 'failed' });
+});
+
 it('restores the workspace for the tests of a unit that a crash has kept from running', () => {
   const tests = testsOf('ab').map((test) => ({ ...test, unit: 'file' }));
   const scheduler = new Scheduler({ tests, retries: 0, runsUnreached: true, batching: fixedSize({ size: 100 }) });

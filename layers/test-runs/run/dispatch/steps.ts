@@ -355,7 +355,8 @@ export class Steps {
     const { results, unfinished } = read;
     if (exitCode === null && timeout === null) return { results, end: 'stopped' };
     const isComplete = tests.every(({ id }) => results.has(id));
-    const hasBegun = unfinished !== undefined || results.values().some(({ cases }) => cases.length > 0);
+    const hasCases = results.values().some(({ cases }) => cases.length > 0);
+    const hasBegun = hasCases || unfinished !== undefined || ran.omitsSummary === true;
     if (tests.length > 0 && !hasBegun) expectStarted(ran);
     const failure = exitCode === null ? ran.isHung : exitCode !== 0;
     const common = { ...read, output, ...(failure && { hasFailed: true as const }) };

@@ -94,11 +94,11 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
       name: 'keeps the first failure, and the results of each part',
       script: `for code in 0 3 4; do
           quorate_create_part $code
-          (quorate_enter_part $code; : >"$QUORATE_TEST_OUT/final"; exit $code)
+          (quorate_enter_part $code; : >"$QUORATE_TEST_OUT/coverage"; exit $code)
           quorate_end_part $code $?
         done
-        echo $quorate_first out/final*`,
-      prints: ['3 out/final-0-final out/final-3-final out/final-4-final'],
+        echo $quorate_first out/coverage*`,
+      prints: ['3 out/coverage-0-coverage out/coverage-3-coverage out/coverage-4-coverage'],
     },
   ],
   'frameworks/commands/whole-command.sh': [

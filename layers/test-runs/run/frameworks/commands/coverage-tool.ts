@@ -82,7 +82,7 @@ export async function detectCoverageTool(request: FrameworkRequest, detect: Dete
     const script = `${FUNCTIONS}\n${mergeLcov}\n${asUser[task]}`;
     const own = withReasonFirst({ script, files, writesReports: true }, 'grep ^ERROR "$_log"');
     const ofFramework = framework[task]?.(parts.map(({ [DATA]: _, ...rest }) => rest));
-    return ofFramework ? joinSteps([own, ofFramework].map((step, key) => ({ key, step }))) : own;
+    return ofFramework ? joinSteps([own, ofFramework]) : own;
   };
   return {
     ...framework,

@@ -14,17 +14,11 @@ quorate_enter_part() {
   QUORATE_TEST_BUILD=$QUORATE_TEST_BUILD/part-$1
 }
 
-# `quorate_end_part KEY CODE` keeps the first exit code that is not 0 in `$quorate_first`, and copies the files that
-# are merged to where the client looks for them.
+# `quorate_end_part KEY CODE` keeps the first exit code that is not 0 in `$quorate_first`, and copies the coverage to
+# where the client looks for it.
 quorate_end_part() {
   [ "$quorate_first" != 0 ] || quorate_first=$2
-  quorate_copy_up "$1" coverage
-  quorate_copy_up "$1" final
-}
-
-# `quorate_copy_up KEY PREFIX` copies the results of a step whose names have the prefix.
-quorate_copy_up() {
-  for quorate_file in "$QUORATE_TEST_OUT/part-$1/$2"*; do
-    [ ! -f "$quorate_file" ] || cp "$quorate_file" "$QUORATE_TEST_OUT/$2-$1-${quorate_file##*/}"
+  for quorate_file in "$QUORATE_TEST_OUT/part-$1/coverage"*; do
+    [ ! -f "$quorate_file" ] || cp "$quorate_file" "$QUORATE_TEST_OUT/coverage-$1-${quorate_file##*/}"
   done
 }

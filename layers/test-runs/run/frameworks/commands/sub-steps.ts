@@ -5,23 +5,20 @@ import type { TestStep } from '../common/framework.ts';
 
 const FUNCTIONS = shellCode(readFileSync(new URL('./sub-steps.sh', import.meta.url), 'utf8'));
 
-/** A step inside of another one. Its folders are the subfolders `part-KEY` of the outer step's folders. */
-interface SubStep {
-  readonly key: number;
-  readonly step: TestStep;
-}
-
-/** Returns a step that runs all the steps, even after a failure, and ends with the first exit code that is not 0. */
-export function joinSteps(steps: readonly SubStep[]): TestStep {
-  const files = steps.flatMap(({ key, step }) =>
+/**
+ * Returns a step that runs all the steps, even after a failure, and ends with the first exit code that is not 0. The
+ * folders of each are the subfolders `part-INDEX` of its own.
+ */
+export function joinSteps(steps: readonly TestStep[]): TestStep {
+  const files = steps.flatMap((step, key) =>
     Object.entries(step.files ?? {}).map(([name, text]) => [`${key}-${name}`, text] as const),
   );
   const script = [FUNCTIONS, ...steps.map(scriptOf), 'exit $quorate_first'].join('\n');
-  const writesReports = steps.some(({ step }) => step.writesReports);
+  const writesReports = steps.some((step) => step.writesReports);
   return { script, files: Object.fromEntries(files), ...(writesReports && { writesReports }) };
 }
 
-function scriptOf({ key, step }: SubStep): string {
+function scriptOf(step: TestStep, key: number): string {
   const part = `part-${key}`;
   const moves = Object.keys(step.files ?? {}).map(
     (name) => `mv "$QUORATE_TEST_IN"/${quote(`${key}-${name}`)} "$QUORATE_TEST_IN"/${part}/${quote(name)} || exit`,

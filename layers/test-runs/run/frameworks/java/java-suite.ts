@@ -29,6 +29,8 @@ import { ExecutionFilter } from './executions.ts';
 const OTHER_CLASSES = 'other classes';
 const ALL_CLASSES = 'all classes';
 const TEST_SOURCE = /^\/src\/\w{0,99}[tT]est\/(?:java|kotlin|groovy)\/(?<path>[\w/]+)\.(?:java|kt|groovy)$/;
+/** The search for scripts skips only these folders, because convention plugins are sources below `src/main`. */
+const TEST_FOLDERS = `-path '*/src/*[tT]est'`;
 /** A first guess of the start of a batch, including the compilation. */
 const STARTUP_MS = 15_000;
 
@@ -101,7 +103,7 @@ export function javaSuite(tool: JavaTool, request: FrameworkRequest): Framework 
     usesCache: true,
     list: {
       script: `${joining(tool.buildFiles, 'build')}
-${tool.scriptFiles === undefined ? '' : joining(tool.scriptFiles, 'scripts')}
+${tool.scriptFiles === undefined ? '' : joining(tool.scriptFiles, 'scripts', TEST_FOLDERS)}
 find . -type f -path '*/src/*[tT]est/*' ! -path '*/src/*/src/*' | sort >"$QUORATE_TEST_OUT/list"`,
     },
     async readList(result) {
@@ -158,9 +160,12 @@ function patternOfEntry(entry: string): string {
   return literals.map((text) => text.replace(/[\\^$.+?()[\]{}|]/g, '\\$&').replaceAll(' ', String.raw`\s+`)).join('.*');
 }
 
-/** Returns a command that joins the files which an expression of `find` matches into one output of the step. */
-function joining(files: string, output: string): string {
-  return `find . -name src -prune -o -type f \\( ${files} \\) -exec cat {} + >"$QUORATE_TEST_OUT/${output}"`;
+/**
+ * Returns a command that joins the files which an expression of `find` matches into one output of the step.
+ * @param skipped an expression for the folders that are not searched
+ */
+function joining(files: string, output: string, skipped = '-name src'): string {
+  return `find . ${skipped} -prune -o -type f \\( ${files} \\) -exec cat {} + >"$QUORATE_TEST_OUT/${output}"`;
 }
 
 /** Returns why the steps of a build keep its classes in one batch, if they do. */

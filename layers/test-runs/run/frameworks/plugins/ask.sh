@@ -13,16 +13,22 @@ inode_of() { ls -idL "$1" 2>/dev/null | sed 's/^ *//; s/ .*//'; }
 is_shown() { _inode=$(inode_of "/dev/fd/$1") && [ -n "$_inode" ] && [ "$_inode" = "$(inode_of "$_inputs/output")" ]; }
 package_script_of() { tr '\0' '\n' <"/proc/$1/environ" | grep -E '^npm_(lifecycle_event|package_name)=' | sort; }
 is_in_script() { tr '\0' '\n' <"/proc/$1/environ" | grep -q '^QUORATE_TEST_STARTS='; }
-is_same_stream() { [ "/proc/$1/fd/$2" -ef "$3" ]; }
+writes_to() { [ "/proc/$1/fd/1" -ef "$2" ]; }
+has_open() {
+  for _descriptor in "/proc/$1/fd/"*; do [ ! "$_descriptor" -ef "$2" ] || return 0; done
+  false
+}
 
 # Divided tests print nothing here, so no part of the script may read their output. A package manager that labels the
 # lines of its scripts only passes them on. Such a manager is the parent of a process that belongs to another script.
 is_only_labelled() {
   _process=$$
-  until is_same_stream "$_process" 1 "$_inputs/output"; do
+  until writes_to "$_process" "$_inputs/output"; do
     _parent=$(sed -n 's/^PPid:[^0-9]*//p' "/proc/$_process/status") && [ "$_parent" -gt 1 ] || return
-    if ! is_same_stream "$_parent" 1 "/proc/$_process/fd/1"; then
-      [ -S "/proc/$_process/fd/1" ] || [ -p "/proc/$_process/fd/1" ] || return
+    _stream=/proc/$_process/fd/1
+    if ! writes_to "$_parent" "$_stream"; then
+      # A pipe that the parent lacks is the script's own, as after `exec > >(tee log)`.
+      [ -S "$_stream" ] || { [ -p "$_stream" ] && has_open "$_parent" "$_stream"; } || return
       _script=$(package_script_of "$_process")
       [ -n "$_script" ] && [ "$_script" != "$(package_script_of "$_parent")" ] || return
     fi
@@ -176,6 +182,6 @@ if has_neighbours; then _company=neighbours; fi
 printf '%s\0' "$#" "$_id" "$(pwd -P)" "$_output" "$_input" "$_engine" "$(find_wrapper)" "$_company" "$(env)" "$@" \
   >"$_own/request" || exit 200
 # A repeated request says that the script has ended the framework, as `timeout` does.
-[ -f "$_inputs/assistant" ] || trap 'echo "$_id" >"$_starts/requests"; exit 143' TERM
+[ -f "$_inputs/assistant" ] || trap 'echo "$_id" >"$_starts/requests"; exit 143' HUP INT QUIT ABRT TERM
 echo "$_id" >"$_starts/requests" && read -r _code <&8 || exit 200
 exit "$_code"

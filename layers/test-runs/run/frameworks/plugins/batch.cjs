@@ -160,8 +160,11 @@ exports.runWhole = (reason) => {
  * @type {() => never}
  */
 exports.endListing = () => {
+  const exit = process.exit.bind(process);
+  // A handler that exits by itself keeps ours from running.
+  process.exit = () => exit(0);
   process.on('exit', () => (process.exitCode = 0));
-  process.exit(1);
+  return exit(1);
 };
 
 /**

@@ -74,7 +74,7 @@ if [ -n "$QUORATE_TEST_STARTS" ]; then
       esac
       ;;
     # Node could not read the hook.
-    'node '*'-permission '*)
+    node*' --permission '* | node*' --experimental-permission '*)
       _option="--require \"$QUORATE_TEST_IN/node_modules/preload.cjs\""
       case $NODE_OPTIONS in *"$_option"*) NODE_OPTIONS=${NODE_OPTIONS%%"$_option"*}${NODE_OPTIONS#*"$_option"} ;; esac
       ;;

@@ -37,13 +37,13 @@ export async function detectRSpec(request: FrameworkRequest): Promise<Framework 
   const { command, name, needsList, isFollowed } = request;
   if (name !== 'rspec' && findRubyProgram({ command, name }, /^rspec$/) === null) return null;
   if (command.some((word) => word.startsWith('SPEC_OPTS='))) throw new NotDivided('it sets SPEC_OPTS');
-  const script = `${REQUIRE_PLUGIN} QUORATE_TEST_SPLIT=${isSplitRequested(request) ? 'yes' : 'no'}\n${shellWords(command)}`;
+  const script = `${REQUIRE_PLUGIN}\n${shellWords(command)}`;
   let notices: readonly string[] = [];
   return {
     name: 'rspec',
     startupMs: 500,
     sharesProcess: true,
-    list: { script, files: PLUGIN },
+    list: { script, files: { ...PLUGIN, ...(isSplitRequested(request) && { split: '' }) } },
     async readList(result) {
       const [reason, remedy] = await Array.fromAsync(readStepLines(result, 'notes'));
       // Filters and the quarantine need the list, so these files stay in one process instead of running whole.

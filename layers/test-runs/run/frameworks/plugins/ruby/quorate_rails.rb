@@ -192,7 +192,7 @@ module QuorateRails
     def outcome_of(result, file)
       return { status: 'passed' } if result.passed?
 
-      message = QuorateStep.one_line_of(result.failure.message.to_s.sub(/\n {4}\S.*/m, ''))
+      message = QuorateStep.one_line_of(QuorateStep.utf8_of(result.failure.message.to_s).sub(/\n {4}\S.*/m, ''))
       return { status: 'skipped', message: message } if result.skipped?
 
       { status: 'failed', message: message, output: result.to_s, selector: [file, '-n', result.name.to_s] }

@@ -5,7 +5,6 @@ require_relative 'quorate_step'
 # Lets RSpec load its files as usual, and then lists them, runs those of one batch, or observes all. It also writes the
 # remarks of ../../../dispatch/remarks.ts.
 module QuorateRSpec
-  SPLITS = ENV.delete('QUORATE_TEST_SPLIT') == 'yes'
   REMARKS = File.open(File.join(QuorateStep::OUT, 'remarks.jsonl'), 'ab').tap { |file| file.sync = true }
   # RSpec sends these to its listeners after the last example.
   LAST_NOTIFICATIONS = %i[stop start_dump dump_pending dump_failures deprecation_summary dump_summary seed close].freeze
@@ -30,7 +29,7 @@ module QuorateRSpec
 
     def reason_to_stay_together
       config = RSpec.configuration
-      return if SPLITS
+      return if QuorateStep.input('split')
 
       return 'workers may share one database; --split file divides it' if defined?(::ActiveRecord) || defined?(::Sequel)
       return 'a formatter writes a file about all examples; --split file divides it' if writes_report?(config)

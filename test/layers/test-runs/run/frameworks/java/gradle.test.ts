@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { detectGradle } from '../../../../../../layers/test-runs/run/frameworks/java/gradle.ts';
 import { casesOf, frameworkFor, recorded, requestFor } from '../open-suite.ts';
+import { suiteOf } from '../suite-of.ts';
 
 const list = './src/test/java/p/A.java\n./src/test/java/p/B.java\n';
 const CLASS_A = [
@@ -76,4 +77,10 @@ test.each([
   const gradle = (await detectGradle({ ...requestFor(`gradle ${tasks}`), hasConsent }))!;
   const tests = await gradle.readList(await recorded(0, { list, build }));
   expect(new Set(tests.map(({ id, unit = id }) => unit)).size).toBe(units);
+});
+
+test('finds a later step in a convention plugin', async () => {
+  const files = { 'src/test/java/p/A.java': '', 'buildSrc/src/main/groovy/own.gradle': 'test.doLast { publish() }' };
+  const suite = await suiteOf(files, ['gradle', 'test'], { hasConsent: true });
+  expect(await suite.list()).toMatchObject([{ unit: 'all classes' }, { unit: 'all classes' }]);
 });
