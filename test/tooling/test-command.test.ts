@@ -130,8 +130,8 @@ describe('the tiers', () => {
     const withMembersInCi = [...core.clusters, ...system.clusters];
     expect(system.workers).toContain('test/e2e/jobs/files.test.ts');
     expect(extra.clusters).toEqual(expect.arrayContaining([...system.workers]));
-    expect(withMembersInCi).toContain('test/e2e/clients/pipelines.test.ts');
-    expect(extra.workers).toContain('test/e2e/clients/pipelines.test.ts');
+    expect(withMembersInCi).toContain('test/e2e/clients/example-pipelines.test.ts');
+    expect(extra.workers).toContain('test/e2e/clients/example-pipelines.test.ts');
     expect(extra.workers.filter((file) => system.workers.includes(file))).toEqual([]);
   });
 

@@ -2,7 +2,7 @@ import { execFile, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { promisify, stripVTControlCharacters } from 'node:util';
+import { promisify } from 'node:util';
 import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { StoredFolder } from '../../../node/client/stored-folder.ts';
 import { activatePipeline, handOver, playJobs } from '../../../layers/gitlab/pipelines/existing-pipeline.ts';
@@ -19,7 +19,6 @@ import { QuorateClient } from '../../../src/client/client.ts';
 import { ApiError } from '../../../src/client/http/client-error.ts';
 import { parseName } from '../../../src/content/cas/digest.ts';
 import { startHere } from '../../support/command-line/command-here.ts';
-import { comparable, EXAMPLES, type ExpectedJob } from '../../support/workloads/example-pipelines.ts';
 import { cleanEnvironment } from '../../support/nodes/node-process.ts';
 import { QUORATE } from '../../support/nodes/program.ts';
 import { projectFolder } from '../../support/workloads/project-folder.ts';
@@ -58,36 +57,6 @@ async function statusOf(id: string) {
     flattenJobs(view).map(({ name, when, ends }) => [name, ends ?? (when === 'manual' ? when : 'success')]),
   );
 }
-
-describe('the example', () => {
-  it.concurrent.for(EXAMPLES)('$project ends as expected after $event', async ({ flags, pipeline: expected }) => {
-    const { code, stdout, stderr } = await pipeline('run', '--json', '--cpu', '0.1', ...flags).ended;
-    expect(stderr).toBe('');
-    const actual = JSON.parse(stdout).pipeline as PipelineReport;
-    expect(comparable(actual, expected)).toEqual(comparable(expected, expected));
-    expect(code).toBe(expected?.ends === 'failed' ? 1 : 0);
-    if (expected === null) return;
-    const ids = new Map(flattenJobs(actual).map(({ name, id }) => [name, id]));
-    for (const { name, prints = [], printsNot = [] } of flattenJobs(expected) as ExpectedJob[]) {
-      if (prints.length + printsNot.length === 0) continue;
-      const lines = stripVTControlCharacters(await cluster().node(0).api.logs(ids.get(name)!)).split('\n');
-      expect(lines, name).toEqual(expect.arrayContaining([...prints]));
-      expect(
-        lines.filter((line) => printsNot.includes(line)),
-        name,
-      ).toEqual([]);
-    }
-    for (const { id, needs = [] } of actual.jobs.filter((job) => job.id !== undefined)) {
-      const needed = actual.jobs.filter((job) => needs.includes(job.name));
-      // A job with `when: always` does not wait for the others if one of its needs does not run.
-      if (needed.some((job) => job.id === undefined)) continue;
-      const { submittedAt } = await client.jobs.get(id!);
-      for (const need of needed.filter((job) => !job.child)) {
-        expect((await client.jobs.get(need.id!)).finalAt! <= submittedAt).toBe(true);
-      }
-    }
-  });
-});
 
 describe('a pipeline', () => {
   it('says at once why it cannot use docker:dind', async () => {
