@@ -338,7 +338,7 @@ export class PoolQueue {
   #detachUnreached(task: Task): void {
     const unreached = task.members.filter(({ runs }) => runs.length === 0);
     const detached = this.#options.runsUnreached ? this.#detach(task, unreached) : null;
-    // Their batch then counts as a retry, so they do not find what the crash has left.
+    // The batch of these tests then counts as a retry, so they do not find what the crash has left.
     if (detached !== null) detached.starts = task.starts;
   }
 
