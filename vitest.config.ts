@@ -37,8 +37,8 @@ const shared = {
   expect: { poll: { timeout: 60_000, interval: 10 } },
 } satisfies Settings;
 
-/** The slowest tests take 15 s on an idle machine, and four times as long on a busy one. */
-const unit = { ...shared, maxWorkers: '100%', testTimeout: 120_000, hookTimeout: 120_000 } satisfies Settings;
+/** The slowest tests take 15 s on an idle machine, and ten times as long on a slow and busy one. */
+const unit = { ...shared, maxWorkers: '100%', testTimeout: 300_000, hookTimeout: 300_000 } satisfies Settings;
 
 const clusters = {
   ...shared,
@@ -46,8 +46,8 @@ const clusters = {
   // With more clusters than that, nodes miss heartbeats and lose leases.
   maxWorkers: Math.max(2, Math.floor(availableParallelism() / 2)),
   sequence: { groupOrder: 1 },
-  testTimeout: 300_000,
-  hookTimeout: 300_000,
+  testTimeout: 600_000,
+  hookTimeout: 600_000,
 } satisfies Settings;
 
 /** Starting a process takes the longer, the more memory its parent has. So these tests get small workers of their own. */

@@ -13,8 +13,8 @@ const simulate = (flags: string) => `node --min-semi-space-size=64 test/sim/main
 /** For steps that only compute, so that the tests come first. With 19, they would starve beside other busy programs. */
 const atLowPriority = (command: string) => `nice -n 4 ${command}`;
 
-/** In CI, a test may take five minutes, and its hooks as long again. */
-const withHangLimit = (step: Step): Step => ({ ...step, silenceMs: 12 * 60_000 });
+/** In CI, a test may take ten minutes, and its hooks as long again. */
+const withHangLimit = (step: Step): Step => ({ ...step, silenceMs: 22 * 60_000 });
 
 /** In all tiers, simulators follow the clusters in their lane. Beside them, they would make nodes miss heartbeats. */
 const CORE: readonly Step[] = [

@@ -9,7 +9,8 @@ import { cleanEnvironment } from '../../support/nodes/node-process.ts';
 
 const run = promisify(execFile);
 const PACKAGE = join(import.meta.dirname, '../../../clients/python');
-const PYTEST_MS = 170_000;
+/** Ends before the limit of the test, so that a hang shows the output of pytest. */
+const PYTEST_MS = 540_000;
 
 /**
  * Installs the Python client, and runs some of its tests with a cluster.

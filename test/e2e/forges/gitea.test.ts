@@ -7,7 +7,7 @@ import { CHECK, connectNew } from './connected.ts';
 
 const KEY = { key: 'KEY', value: 'key-of-production', private: true, protected: true };
 
-describe('a repository of Gitea', { ...needs('gitea', 'sandboxes'), timeout: 240_000 }, () => {
+describe('a repository of Gitea', needs('gitea', 'sandboxes'), () => {
   const cluster = useCluster({ size: 1 });
   let gitea: Gitea;
   beforeAll(async () => {

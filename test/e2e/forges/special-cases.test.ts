@@ -9,7 +9,7 @@ import { useCluster } from '../../support/nodes/use-cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { CHECK, connectNew } from './connected.ts';
 
-describe('a repository of Gitea', { ...needs('gitea', 'sandboxes'), timeout: 240_000 }, () => {
+describe('a repository of Gitea', needs('gitea', 'sandboxes'), () => {
   const cluster = useCluster({ size: 1 });
   let gitea: Gitea;
   beforeAll(async () => {
