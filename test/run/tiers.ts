@@ -54,7 +54,7 @@ const EXTRA = [
   'test/e2e/gitlab/{job-view,registry}.test.ts',
   'test/e2e/installation/{dev,image-addresses,image-without-root,kubernetes,linux-packages}.test.ts',
   'test/e2e/jobs/{behind-others,compile,job-surroundings,preemption}.test.ts',
-  'test/e2e/jobs/{hold,reuse-restart,small-disk}.test.ts',
+  'test/e2e/jobs/{hold,reuse,reuse-restart,small-disk}.test.ts',
   'test/e2e/manual/readme.test.ts',
   'test/e2e/pools/{guides,local-sandboxes,slurm}.test.ts',
   'test/layers/gitlab/pipelines/project/{job-trees,store-sources,workflow-event}.test.ts',
@@ -92,7 +92,7 @@ const WORKERS_IN_CI = [
   'test/e2e/bazel/bazel.test.ts',
   'test/e2e/clients/test-scheduler.test.ts',
   'test/e2e/gitlab/same-job.test.ts',
-  'test/e2e/jobs/{devices,job-rules,reuse,secrets}.test.ts',
+  'test/e2e/jobs/{devices,job-rules,secrets}.test.ts',
   // All files of CI that share a cluster of three are here, so that only one such cluster is needed.
   'test/e2e/{clients/build-cache,jobs/files,jobs/port-forward}.test.ts',
   'test/conformance/remote-execution/log-streams.test.ts',
