@@ -77,7 +77,7 @@ function hookNamedBy(entry: string): readonly string[] {
 
 /**
  * Returns the parents of a subtest in Node: `a.js#p > b > c` has `a.js#p` and `a.js#p > b`. A wildcard does no harm,
- * because they excuse only a test without a failure of its own.
+ * because these names excuse only a test without a failure of its own.
  */
 function parentsInNode(entry: string): readonly string[] {
   return Array.from(entry.matchAll(/ > /g), ({ index }) => entry.slice(0, index));
