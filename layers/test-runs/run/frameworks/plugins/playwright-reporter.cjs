@@ -148,7 +148,7 @@ class Reporter {
 
   /** @param {TestError} error */
   onError(error) {
-    // This only follows from failed tests, which may pass in a retry.
+    // Playwright's early stop only follows from failed tests, which may pass in a retry.
     if (error.message?.includes('Testing stopped early after')) return;
     batch.emit('error', { text: textOf(error) });
   }
