@@ -28,14 +28,18 @@ export interface QueueOptions extends Strategies, VerdictRules {
   readonly maxFailures: number;
 }
 
+interface WorkerPlace {
+  readonly id: string;
+  readonly machine: string;
+}
+
 /** The worker that requests a batch, and the others of its pool. */
 export interface BatchDemand extends Pick<Outlook, 'workers' | 'runningMs' | 'hasStarted'> {
-  readonly workerId: string;
-  readonly workerIds: readonly string[];
+  readonly worker: WorkerPlace;
+  /** All workers of the pool, including this one. */
+  readonly joined: readonly WorkerPlace[];
   /** Whether a retry should wait for a worker that is about to join. */
   readonly awaitsWorker: boolean;
-  readonly machine: string;
-  readonly machines: readonly string[];
   readonly deviceType: string;
 }
 
@@ -58,7 +62,14 @@ export interface Circumstances extends Pick<BatchSelection, 'repeats'> {
   readonly neighbours: readonly Task[] | null;
 }
 
-const MIN_TOTAL_RETRIES = 100;
+/** The retries of a run besides one for each test, which a broken worker can use up because it fails fast. */
+const SPARE_RETRIES = 100;
+
+/** A worker in which this many tasks have failed may be broken, as when its database is down. */
+const SUSPECT_FAILURES = 3;
+
+/** The reasons against giving a retry to a worker. The higher the number, the stronger the reason. */
+const DOUBTS = { none: 0, failedOnMachine: 1, suspectWorker: 2, failedInWorker: 3 } as const;
 
 /** Tracks which tests of a pool still have to run, and how often. */
 export class PoolQueue {
@@ -70,6 +81,8 @@ export class PoolQueue {
    * first.
    */
   readonly #parts: BatchSelection[] = [];
+  /** The number of failed runs of tasks in each worker. */
+  readonly #failures = new Map<string, number>();
   #retriesLeft: number;
   /** The types of devices that the run can get in this pool. */
   deviceTypes: readonly string[] = [];
@@ -86,7 +99,7 @@ export class PoolQueue {
     });
     this.#tasks = ranked.sort((a, b) => a.rank - b.rank).map(({ task }) => task);
     this.estimates = new Estimates(this.members, options.startupMs);
-    this.#retriesLeft = totalRetries ?? Math.max(tests.length, MIN_TOTAL_RETRIES);
+    this.#retriesLeft = totalRetries ?? tests.length + SPARE_RETRIES;
   }
 
   /** All tests, in the order of the list. */
@@ -134,19 +147,18 @@ export class PoolQueue {
    * now.
    */
   takeBatch(demand: BatchDemand): BatchSelection | null {
-    const { workerId, workerIds, awaitsWorker, machine, machines, deviceType, ...others } = demand;
-    const prefersOther = (avoided: (id: string) => boolean): boolean =>
-      avoided(workerId) && (awaitsWorker || !workerIds.every(avoided));
+    const { worker, joined, awaitsWorker, deviceType, ...others } = demand;
     const fits = (task: Task): boolean => {
-      const { suits, failedOn, failedIn, uncompletedOn } = task;
+      const { suits, failedOn, uncompletedOn } = task;
       if (suits.size > 0 && [...suits.values()].includes(false))
         return suits.get(deviceType) !== false || !this.hasDeviceFor(task);
       // A task that had no result prefers another worker, so that a broken device cannot use up all of its runs.
-      if (uncompletedOn.length > 0) return !prefersOther((id) => uncompletedOn.includes(id));
-      if (!failedOn.has(machine)) return true;
-      if (!machines.every((other) => failedOn.has(other))) return false;
-      // A worker can also be broken by itself, as when its database is down.
-      return !prefersOther((id) => failedIn.has(id));
+      if (uncompletedOn.includes(worker.id))
+        return !awaitsWorker && joined.every(({ id }) => uncompletedOn.includes(id));
+      if (uncompletedOn.length > 0 || failedOn.size === 0) return true;
+      const doubt = this.#doubtAbout(worker, task);
+      if (awaitsWorker && doubt >= DOUBTS.suspectWorker) return false;
+      return joined.every((other) => this.#doubtAbout(other, task) >= doubt);
     };
     const part = this.#parts.findLastIndex(({ tasks }) => tasks.some(fits));
     if (part !== -1) return this.#parts.splice(part, 1)[0] ?? null;
@@ -211,8 +223,11 @@ export class PoolQueue {
     }
     const hasFailed = runs.values().some(hasFailure);
     task.runs.push({ batch, hasFailed });
-    if (hasFailed) task.failedOn.add(machine);
-    if (hasFailed) task.failedIn.add(workerId);
+    if (hasFailed) {
+      task.failedOn.add(machine);
+      task.failedIn.add(workerId);
+      this.#failures.set(workerId, (this.#failures.get(workerId) ?? 0) + 1);
+    }
     if (hasFailed && neighbours !== null && neighbours.length > 1) task.neighbours ??= neighbours;
     const isFailing = this.#isFailing(task) || failingInTurns(task.members, this.#options).length > 0;
     if (dropsUnneeded && isFailing === (passes === 'all')) task.queued = 0;
@@ -320,6 +335,13 @@ export class PoolQueue {
         task.members.some(({ runs }) => runs.length === 0);
       return lacksResult || (this.#lacksRuns(task) && passes === 'all') ? 'incomplete' : 'passed';
     });
+  }
+
+  /** Returns one of `DOUBTS` for the retry of a task in a worker. */
+  #doubtAbout({ id, machine }: WorkerPlace, { failedIn, failedOn }: Task): number {
+    if (failedIn.has(id)) return DOUBTS.failedInWorker;
+    if ((this.#failures.get(id) ?? 0) >= SUSPECT_FAILURES) return DOUBTS.suspectWorker;
+    return failedOn.has(machine) ? DOUBTS.failedOnMachine : DOUBTS.none;
   }
 
   /** Keeps the results of the steps that have passed after the last failure of a unit, so that a retry leaves them out. */

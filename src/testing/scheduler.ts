@@ -171,16 +171,13 @@ export class Scheduler {
     const { machine, pool, deviceType = '' } = worker;
     const queue = this.#queueOf(pool);
     const joined = [...this.#workers].filter((other) => other.pool === pool);
-    const machines = joined.map((other) => other.machine);
     const runningMs = this.#runningIn(pool).map(([, running]) => restOf(running, queue, now).ms);
     const hasStarted = startedMs !== null;
-    const workers = machines.length + starting;
+    const workers = joined.length + starting;
     const selection = queue.takeBatch({
-      workerId: worker.id,
-      workerIds: joined.map(({ id }) => id),
+      worker,
+      joined,
       awaitsWorker: starting > 0 && now < (this.#batches[0]?.startMs ?? now) + this.#startingWorkerMs,
-      machine,
-      machines,
       deviceType,
       workers,
       runningMs,
@@ -213,7 +210,7 @@ export class Scheduler {
       offeredFromMs: now + startupMs,
       // N processes that start together on a machine take 1 to N times as long as a later one. The square root is the
       // geometric mean of these bounds.
-      startedMs: (startedMs ?? 0) / Math.sqrt(machines.filter((other) => other === machine).length || 1),
+      startedMs: (startedMs ?? 0) / Math.sqrt(joined.filter((other) => other.machine === machine).length || 1),
       progress: hasStarted ? { ended: 0, sinceMs: now } : null,
     });
     this.#batches.push(reportOf(batch, { endMs: now, failed: 0, end: 'stopped' }));

@@ -292,6 +292,23 @@ describe('a test that fails', () => {
     expect(scheduler.next(first, 2)?.tests).toHaveLength(1);
   });
 
+  it.each(['aaaa', 'abcd', 'abba'])('passes although two workers on the machines %s are broken', (machines) => {
+    const broken = 2;
+    const tests = Array.from({ length: 300 }, (_, at) => ({ id: `${at}`, suite: 'S', name: `${at}`, group: `${at}` }));
+    const scheduler = new Scheduler({ tests, retries: 2, batching: fixedSize({ size: 10 }) });
+    const workers = Array.from(machines, (machine, at) => ({ id: `${at}`, machine, pool: '' }));
+    for (const worker of workers) scheduler.join(worker);
+    const runBatch = (at: number) => {
+      const batch = scheduler.next(workers[at]!, 0);
+      const status = at < broken ? 'failed' : 'passed';
+      const results = new Map(batch?.tests.map(({ id }) => [id, { ms: 1, cases: [one(id, status)] }]));
+      if (batch !== null) scheduler.finish(batch, { end: 'exited', results }, 1);
+    };
+    for (let round = 1; scheduler.open() > 0 && round < 10_000; round++)
+      for (const at of workers.keys()) if (at < broken || round % 50 === 0) runBatch(at);
+    expect(scheduler.conclusion()).toBe('passed');
+  });
+
   it('waits for a worker that is still starting, but not for ever', () => {
     const scheduler = new Scheduler({ tests: testsOf('a') });
     const first = { id: '1', machine: '1', pool: '' };
