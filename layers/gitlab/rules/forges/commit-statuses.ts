@@ -39,7 +39,7 @@ export interface ShownStatus {
 }
 
 export interface WantedStatus extends CommitStatus {
-  /** Whether the status only replaces an existing one. */
+  /** Whether the status only replaces an existing one, and as the overall one no result of earlier jobs. */
   readonly isOptional?: boolean;
   /** Whether the job is from an earlier push of this commit or from a deleted branch, and has not run since. */
   readonly isLeftOver?: boolean;
@@ -169,8 +169,11 @@ export function missingStatuses(
   const goal = byContext(withForgottenFailure(wanted, [...known.values()]));
   const missing = [...goal].flatMap(([context, status]) => {
     const present = known.get(context);
-    const differs = present === undefined ? !status.isOptional : compared.some((key) => present[key] !== status[key]);
-    return differs ? [status] : [];
+    if (present === undefined) return status.isOptional ? [] : [status];
+    // The pipeline behind this result may have expired, or be from an earlier connection.
+    const isResult = context === OVERALL_CONTEXT && (present.state === 'success' || present.state === 'failure');
+    if (isResult && status.isOptional) return [];
+    return compared.some((key) => present[key] !== status[key]) ? [status] : [];
   });
   const overall = goal.get(OVERALL_CONTEXT);
   if (overall === undefined || overall.state === 'pending') return missing;

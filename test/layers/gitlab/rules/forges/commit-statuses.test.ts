@@ -148,6 +148,14 @@ describe('the status of a commit', () => {
     expect(overallStatus(facts, LATER)?.state).toBe(state);
   });
 
+  it.each(['success', 'failure'])('stays a %s of an expired pipeline through a push without jobs', (state) => {
+    const shown = [{ context: 'quorate', state, description: '' }];
+    const preparing = ended(BRANCH, { kind: 'preparing', trust: 'unprotected' });
+    expect(missingStatuses([overallStatus([preparing], 0)!], shown, ['state'])).toEqual([]);
+    expect(missingStatuses([overallStatus([withoutJobs(BRANCH)], LATER)!], shown, ['state'])).toEqual([]);
+    expect(missingStatuses([overallStatus([withoutJobs(REQUEST)], LATER)!], shown, ['state'])).toHaveLength(1);
+  });
+
   it('is not posted for a push without jobs, but replaces a pending one', () => {
     const wanted = [overallStatus([withoutJobs(BRANCH)], LATER)!];
     expect(missingStatuses(wanted, [], ['state'])).toEqual([]);
