@@ -2,7 +2,6 @@ import { SYSTEM } from '../../../src/access/auth.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
 import type { PipelineJobView } from '../api/pipeline-view.ts';
-import { Unevaluable } from '../controller/pipeline-threads.ts';
 import {
   type EventFacts,
   isAtRest,
@@ -170,6 +169,7 @@ export class StatusReporter {
       const isGone = this.#context.monotonicNow() - (progress.goneSince ?? Infinity) > FORGE_TIMES.giveUpMs;
       if (isGone) {
         this.#context.logger.warn({ url: repository.url, commit }, 'the forge accepts no status for a commit');
+        progress.failure = null;
         return await this.#noteReported(facts);
       }
       progress.failure = error;
@@ -247,6 +247,6 @@ function versionOf(facts: readonly EventFacts[]): string {
 }
 
 function nullIfRejected(error: unknown): null {
-  if (error instanceof Rejection || error instanceof Unevaluable) return null;
+  if (error instanceof Rejection) return null;
   throw error;
 }

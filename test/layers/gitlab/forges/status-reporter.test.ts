@@ -25,6 +25,7 @@ function leader() {
   };
   let now = 0;
   let isDeposed = false;
+  let problem: unknown = null;
   const leadership = new AbortController();
   const context = {
     replica: {
@@ -36,13 +37,14 @@ function leader() {
     },
     monotonicNow: () => now,
     logger: { warn: () => undefined },
-    forges: { clientOf: () => forge, noteProblem: async () => undefined },
+    forges: { clientOf: () => forge, noteProblem: async (...call: unknown[]) => void (problem = call[2]) },
   };
   let reporter = new StatusReporter(context as never, 'app');
   now += FORGE_TIMES.verifyMs;
   return {
     shown,
     failures,
+    problem: () => problem,
     isDone: () => repositoryEvents.by.unreported.of('app').size === 0,
     depose: () => void (isDeposed = true),
     replace: () => void (reporter = new StatusReporter(context as never, 'app')),
@@ -129,9 +131,10 @@ it.each([404, 422, 500])('a status is posted again after the answer %s', async (
 });
 
 it('a commit is given up if the forge refuses its statuses for a day', async () => {
-  const { push, failures, workFor, isDone } = leader();
+  const { push, failures, workFor, isDone, problem } = leader();
   failures.set(push(1), new OutsideFailure('too many statuses', 422));
   await workFor(FORGE_TIMES.giveUpMs + 120_000);
+  expect(problem()).toBeNull();
   expect(isDone()).toBe(true);
 });
 
