@@ -68,7 +68,8 @@ export class ForgeAccess {
     const problem = failure && shorten(describeFailure(failure));
     const repository = replica.state.of(GitlabTables).repositories.get(id);
     if (repository === undefined || repository.problems[activity] === problem) return;
-    await replica.propose(SYSTEM, [{ kind: 'noteRepositoryProblem', id, activity, problem }]);
+    const ofToken = failure?.status === 401 && ({ refusesToken: true } as const);
+    await replica.propose(SYSTEM, [{ kind: 'noteRepositoryProblem', id, activity, problem, ...ofToken }]);
   }
 }
 

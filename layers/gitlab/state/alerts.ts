@@ -4,6 +4,7 @@ import type { FinalJob } from '../../../src/jobs/job.ts';
 import { nameOfSchedule, type Schedule } from '../../../src/schedules/schedule.ts';
 import type { ChangeSet, ClusterState } from '../../../src/state/index.ts';
 import { defineLogCommand, DONE } from '../../../src/state/layer.ts';
+import { nameOfRepository, type Repository } from '../rules/forges/repository.ts';
 import { isOfForge, type RepositoryEvent } from '../rules/forges/repository-event.ts';
 import { alertKey, type RunResult } from '../rules/pipelines/alert.ts';
 import { hasFailedJob, isStuck, type Pipeline } from '../rules/pipelines/pipeline.ts';
@@ -19,10 +20,11 @@ export function noteResult(changes: ChangeSet, { name, page, ...result }: RunRes
   const { notifyTargets, alerts } = changes.state.of(GitlabTables);
   if (!notifyTargets.has(result.project)) return;
   const known = alerts.get(alertKey(result));
-  // An earlier run that ends late says nothing about the present, unless a user has just played it, as for a rollback.
+  // An earlier run that ends late says nothing about the present once a later one has passed, unless a user has just
+  // played it, as for a rollback.
   // A known run with a time in the future is the earlier one, because the clock has been set back since.
   const isEarlier = known !== undefined && result.createdAt < known.createdAt && known.createdAt <= changes.now.at;
-  if (isEarlier && !(result.hasFailed && result.wasPlayed)) return;
+  if (isEarlier && !(result.hasFailed && (known.hasFailed || result.wasPlayed))) return;
   if (!result.hasFailed && known?.hasFailed !== true) return;
   const { index, at: changedAt } = changes.now;
   const notification = { index, kind: result.hasFailed ? 'failed' : 'recovered', name, page } as const;
@@ -111,6 +113,22 @@ export function noteRefusedFiring(changes: ChangeSet, schedule: Schedule): void 
     createdAt: changes.now.at,
     name: `the start of schedule ${name} of ${project}`,
     page: `schedules/${encodeURIComponent(name)}?project=${project}`,
+  });
+}
+
+/** Notes whether a forge accepts the token of a repository. If it does not, no pipeline starts that could fail. */
+export function noteForgeAccess(changes: ChangeSet, repository: Repository, access: 'refused' | 'working'): void {
+  const { id, project } = repository;
+  const subject = `repository ${id}`;
+  const hasFailed = access === 'refused';
+  if (changes.state.of(GitlabTables).alerts.get(alertKey({ project, subject }))?.hasFailed === hasFailed) return;
+  noteResult(changes, {
+    project,
+    subject,
+    hasFailed,
+    createdAt: changes.now.at,
+    name: `the forge's token for ${nameOfRepository(repository)}`,
+    page: `repositories/${id}`,
   });
 }
 

@@ -40,13 +40,14 @@ import {
   type RepositorySettings,
   serverOfRepository,
 } from '../rules/forges/repository.ts';
-import { isOfForge, type RepositoryEvent } from '../rules/forges/repository-event.ts';
+import { hasStatus, isOfForge, type RepositoryEvent } from '../rules/forges/repository-event.ts';
 import { isFinished, isUnderWay, wokenPipeline } from '../rules/pipelines/pipeline.ts';
 import { renameDeployments } from './deployments.ts';
 import { putPipeline } from './pipelines.ts';
 import { checkStatusesAgain, pipelinesOfProtectedRefs, putEvent, withdrawTrust } from './repository-events.ts';
 import { OWNER_ENDED } from './repository-problem.ts';
 import { allowHost } from './settings-commands.ts';
+import { noteForgeAccess } from './alerts.ts';
 import { GitlabTables } from './tables.ts';
 
 export const POSITION_FIELDS = {
@@ -103,6 +104,7 @@ export const connectRepository = defineLogCommand({
     const fresh = { owner: toPrincipal(caller), problems: { reading: null, reporting: null } };
     changes.put(repositories, given.id, { ...given, ...fresh, ...ofRefs });
     if (known === undefined) return DONE;
+    noteForgeAccess(changes, known, 'working');
     takeOverWork(changes, known, fresh.owner);
     for (const { event } of repositoryHeads.by.repository.of(known.id).from().toArray())
       checkStatusesAgain(changes, repositoryEvents.get(event ?? ''));
@@ -244,10 +246,11 @@ export const disconnectRepository = defineLogCommand({
     if (isRefusal(repository)) return repository;
     const { repositories, repositoryEvents, repositoryHeads, pipelines } = changes.state.of(GitlabTables);
     const events = repositoryEvents.by.repository.of(id).from().toArray();
-    const isPending = ({ isReported, stage }: RepositoryEvent): boolean =>
-      !isReported ||
+    const waitsForUser = ({ stage }: RepositoryEvent): boolean =>
       stage.kind === 'needsApproval' ||
       (stage.kind === 'started' && pipelines.get(stage.pipeline)?.status === 'manual');
+    const isPending = (event: RepositoryEvent): boolean =>
+      !event.isReported || (hasStatus(event) && waitsForUser(event));
     if (!force && events.some(isPending))
       return refuse('wrongState', 'some statuses would stay pending at the forge: try again later, or add --force');
     // Nobody would notice if their refs lost the protection.
@@ -302,15 +305,23 @@ export const noteRepositoryRefs = defineLogCommand({
 /** Records why the cluster cannot work with a forge, or with null that it can again. The leader proposes this. */
 export const noteRepositoryProblem = defineLogCommand({
   kind: 'noteRepositoryProblem',
-  fields: { id: isKeyPart, activity: oneOf(...FORGE_ACTIVITIES), problem: orNull(isName) },
+  fields: {
+    id: isKeyPart,
+    activity: oneOf(...FORGE_ACTIVITIES),
+    problem: orNull(isName),
+    /** Set if the forge refuses the token, which only a user can repair. */
+    refusesToken: optional(oneOf(true)),
+  },
   feature: 'repositories',
   scope: null,
   system: 'may',
-  apply(changes, { id, activity, problem }) {
+  apply(changes, { id, activity, problem, refusesToken }) {
     const repository = findRepository(changes.state, id);
     if (isRefusal(repository)) return repository;
     const problems = { ...repository.problems, [activity]: problem };
     changes.put(changes.state.of(GitlabTables).repositories, id, { ...repository, problems });
+    if (refusesToken) noteForgeAccess(changes, repository, 'refused');
+    else if (Object.values(problems).every((one) => one === null)) noteForgeAccess(changes, repository, 'working');
     return DONE;
   },
 });

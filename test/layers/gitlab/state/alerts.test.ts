@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { GitlabTables } from '../../../../layers/gitlab/state/tables.ts';
 import { bearer, createSchedule, createToken, fireSchedule, planSchedule, TestReplica } from '../../../src/builders.ts';
 import { createPipeline, notePipeline, pipelineOf } from '../../../src/pipeline-builders.ts';
+import { connectRepository, REPOSITORY_COMMANDS } from '../../../src/repository-builders.ts';
 
 it('a schedule whose token has expired is reported as failed', () => {
   const replica = TestReplica.founded();
@@ -86,4 +87,37 @@ it('reports a failed rollback although a newer pipeline has failed, and no recov
   replica.local({ kind: 'resumePipeline', id, ifEnded: 'reopen', decisions: { from: 'played', to: 'retried' } });
   replica.system(notePipeline(replica, 1, { status: 'success', counts: { success: 1 } }));
   expect([...replica.state.of(GitlabTables).alerts.values()]).toMatchObject([{ unsent: [{}, { kind: 'failed' }] }]);
+});
+
+function withChat() {
+  const replica = TestReplica.founded();
+  replica.system({ kind: 'raiseLevel', level: 6 });
+  const notify = { sealed: 'x', host: 'chat.example', clusterUrl: 'https://ci.example' };
+  replica.local({ kind: 'setPipelineSettings', project: 'default', set: [], remove: [], notify });
+  const { alerts } = replica.state.of(GitlabTables);
+  return { replica, sent: () => [...alerts.values()].flatMap(({ unsent }) => unsent.map(({ kind }) => kind)) };
+}
+
+it('reports the failure of an earlier pipeline after that of a later one', () => {
+  const { replica, sent } = withChat();
+  replica.local(createPipeline(1));
+  replica.at += 1000;
+  replica.local(createPipeline(2));
+  for (const number of [2, 1])
+    replica.system(notePipeline(replica, number, { status: 'failed', counts: { failed: 1 } }));
+  expect(sent()).toEqual(['failed', 'failed']);
+});
+
+it('reports once that a forge refuses its token, but not that it is down', () => {
+  const { replica, sent } = withChat();
+  const note = REPOSITORY_COMMANDS.noteRepositoryProblem;
+  replica.local(connectRepository('app'));
+  replica.system({ ...note, problem: 'no answer' }, note);
+  expect(sent()).toEqual([]);
+  const refused = { ...note, problem: 'status 401', refusesToken: true } as const;
+  replica.system(refused, { ...refused, activity: 'reporting' }, note);
+  expect(sent()).toEqual(['failed']);
+  replica.local(connectRepository('app'));
+  replica.system(refused, note);
+  expect(sent()).toEqual(['failed', 'recovered', 'failed', 'recovered']);
 });
