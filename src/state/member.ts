@@ -4,6 +4,7 @@ export { permitControl, usesOf, withCreatedTokens } from './access/tokens.ts';
 export { capacityFor } from './admission/capacity-for.ts';
 export { byUrgency, limitUses } from './admission/limit-uses.ts';
 export { withoutPoolConstraint } from './admission/limited-jobs.ts';
+export { withoutPartsOfTrust } from './admission/verified-refs.ts';
 export { isUnprotectedJob } from './admission/protected-refs.ts';
 export { apply, type ProposalResults } from './apply.ts';
 export { proposedPrincipal } from './audit-command.ts';

@@ -91,6 +91,14 @@ export function refuseUnverifiedRetry(state: ClusterState, job: Job): Refusal | 
     : null;
 }
 
+/** Returns a spec without the parts that `limitToTrust` may add or remove for a job with this trust. */
+export function withoutPartsOfTrust(spec: JobSpec, trust: RefTrust | undefined): JobSpec {
+  const open = withoutProtection(spec);
+  if (trust === undefined) return open;
+  const constraints = (spec.constraints ?? []).filter((text) => parseConstraint(text).label !== POOL_LABEL);
+  return { ...(trust === 'fork' ? withoutSharedState(open) : open), constraints };
+}
+
 /** Gives a child its parent's constraints on pools, which keep the work of a repository off the machines for forks. */
 function withPoolsOf(parent: Job, child: JobSpec): JobSpec {
   const { constraints = [] } = child;

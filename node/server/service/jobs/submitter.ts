@@ -12,7 +12,12 @@ import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { withDefaultProject } from '../../../../src/projects/project-names.ts';
 import { type LoadOf, placeOne } from '../../../../src/scheduling/index.ts';
 import { type Command, type CommandResult, type Idempotency, identify } from '../../../../src/state/index.ts';
-import { type BatchKey, idempotencyKey, withoutPoolConstraint } from '../../../../src/state/member.ts';
+import {
+  type BatchKey,
+  idempotencyKey,
+  withoutPartsOfTrust,
+  withoutPoolConstraint,
+} from '../../../../src/state/member.ts';
 import type { ReuseContent } from '../../../blobs/index.ts';
 import { newId } from '../../../platform/new-id.ts';
 import type { Member } from '../../member/member.ts';
@@ -228,7 +233,7 @@ function toSubmitResult(result: CommandResult, { id }: NewJob): SubmitResult {
 /**
  * Whether a job was created from the spec that was sent. The cluster adds the isolation if the spec has none, and for a
  * token that is limited to projects also the project, the priority and the pools. A child may get the labels of its
- * parent's ref, and the digests of its images.
+ * parent's ref, the limits of that ref's trust, and the digests of its images.
  */
 function isSameSubmission(job: Job, sent: JobSpec): boolean {
   const { limits } = job;
@@ -243,10 +248,11 @@ function isSameSubmission(job: Job, sent: JobSpec): boolean {
   const asSent = withoutPoolConstraint({ ...job, spec: sent });
   const images = imagesOf(stored);
   const hasImages = imagesOf(sent).every((name, at) => images[at] === name || images[at]?.startsWith(`${name}@`));
-  return hasImages && isDeepStrictEqual(withoutInherited({ ...stored, ...chosen }), withoutInherited(asSent));
+  return hasImages && isDeepStrictEqual(withoutInherited({ ...stored, ...chosen }, job), withoutInherited(asSent, job));
 }
 
-function withoutInherited({ labels = {}, ...spec }: JobSpec): JobSpec {
+function withoutInherited(whole: JobSpec, { trust }: Job): JobSpec {
+  const { labels = {}, ...spec } = withoutPartsOfTrust(whole, trust);
   const { [PROTECTED_LABEL]: _protected, [LOCAL_CHANGES_LABEL]: _changed, ...own } = labels;
   return { ...withImageNames(spec, () => ''), labels: own };
 }

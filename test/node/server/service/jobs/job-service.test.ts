@@ -249,6 +249,19 @@ describe('a batch that is sent again under its key', () => {
     },
   );
 
+  it("is answered with the jobs of a fork, which have their parent's pool and no resource group", async () => {
+    const { submitter, replica } = setUpState();
+    const item = itemOf(jobId(0), 1, 'a');
+    await submitter.submit(IDENTITY, [item]);
+    const record = replica.disk.get(`job ${jobId(1)}`)!;
+    const job = { ...replica.job(1), trust: 'fork', spec: { ...item.spec, constraints: ['pool == forks'] } };
+    replica.disk.set(`job ${jobId(1)}`, { ...record, value: job } as never);
+    const given = { ...item, spec: { ...item.spec, resourceGroup: 'live' } };
+    expect(await submitter.submit(IDENTITY, [given])).toMatchObject([{ ok: true, existed: true }]);
+    const other = { ...item, spec: { ...item.spec, constraints: ['os == other'] } };
+    expect(await submitter.submit(IDENTITY, [other])).toMatchObject([{ ok: false, code: 'idempotencyConflict' }]);
+  });
+
   it('is answered with its jobs, except for lines that have changed and jobs that are gone', async () => {
     const { submitter, replica } = setUpState();
     const base = jobId(0);
