@@ -270,6 +270,8 @@ export const LIMITS = {
   pipelineIncludes: 150,
   /** How long fetching one included file or project may take. */
   pipelineFetchMs: 60 * 1000,
+  /** How long fetching one submodule of a connected repository may take, unless it is connected too. */
+  submoduleFetchMs: 20 * 60 * 1000,
   /** Jobs of one pipeline, without those of its children. */
   pipelineJobs: 5000,
   /** Levels of child pipelines. */

@@ -6,7 +6,7 @@ import { Rejection } from '../../../src/base/errors.ts';
 import type { QuorateClient } from '../../../src/client/client.ts';
 import { isClientError } from '../../../src/client/http/client-error.ts';
 import { formatProblem, InvalidConfig } from '../pipelines/config/problem.ts';
-import { ForgeUnreachable, namesServerError } from '../pipelines/project/mirror.ts';
+import { ForgeUnreachable, lacksServer } from '../pipelines/project/mirror.ts';
 import { startEventPipeline } from '../pipelines/start-event-pipeline.ts';
 import { type Preparation, PREPARATION_EXITS } from '../rules/forges/preparation.ts';
 import { formatProblems } from './results.ts';
@@ -37,8 +37,7 @@ export async function prepareEvent(context: ActionContext, client: QuorateClient
   } catch (error) {
     if (error instanceof InvalidConfig) {
       const [first = error.message, ...others] = error.problems.map(formatProblem);
-      // An included project may be out of reach.
-      return ended(first, namesServerError(first) ? PREPARATION_EXITS.temporaryFailure : EXIT.failed, others);
+      return ended(first, lacksServer(error) ? PREPARATION_EXITS.temporaryFailure : EXIT.failed, others);
     }
     if (error instanceof ForgeUnreachable || (isClientError(error) && isTemporaryError(error)))
       return ended(error.message, PREPARATION_EXITS.temporaryFailure);

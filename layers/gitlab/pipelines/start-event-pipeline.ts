@@ -40,7 +40,7 @@ export async function startEventPipeline(
   // Every call of git in this process needs these, including those that fetch included projects.
   Object.assign(process.env, gitVariablesFor(preparation, { url: client.url, token: env['QUORATE_TOKEN'] ?? '' }));
   const directory = resolve(MIRROR_FOLDER, 'git');
-  for (const problem of await updateMirror(directory, preparation)) warn(problem);
+  const submoduleProblems = await updateMirror(directory, preparation);
   if ((await (await GitSnapshot.ofCommit(directory, commit)).read(CONFIG_FILE)) === null)
     return { pipeline: null, reason: `the commit has no ${CONFIG_FILE}` };
 
@@ -75,6 +75,7 @@ export async function startEventPipeline(
     event,
     eventSubject: [preparation.repository, preparation.ref],
     clusterUrl,
+    submoduleProblems,
   } as const;
   const { run } = await startPipeline(client, source, request, { signal: refusal.signal, onEvent });
   return { pipeline: run.group.id };

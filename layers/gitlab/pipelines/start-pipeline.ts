@@ -16,6 +16,7 @@ import { type JobVariableLookup, lookupIn } from './plan/job-checkout.ts';
 import type { PipelinePlan, PlanRequest } from './plan/plan.ts';
 import { isLfsWarning } from './project/check-out-files.ts';
 import { buildJobTrees, type CheckoutTrees, type TreesRequest } from './project/job-trees.ts';
+import { lacksServer, type SubmoduleProblems } from './project/mirror.ts';
 import type { Project } from './project/open-project.ts';
 import { PackCatalog } from './project/packs/pack-catalog.ts';
 import { storeSources } from './project/store-sources.ts';
@@ -46,6 +47,7 @@ export type StartPipelineRequest = Pick<
 > & {
   /** The repository and the ref of that event. Pipelines with the same ones have the same origin. */
   readonly eventSubject?: readonly [string, string];
+  readonly submoduleProblems?: SubmoduleProblems;
   /** The running job that will wait for the pipeline. */
   readonly job?: string | undefined;
 };
@@ -59,6 +61,11 @@ export type PipelineAdvancer = 'cluster' | 'command';
 interface Created {
   readonly run: StoredRun;
   readonly controller: PipelineAdvancer;
+}
+
+interface ChildProblems {
+  readonly warnings: ConfigProblem[];
+  readonly errors: InvalidConfig[];
 }
 
 interface Uploaded {
@@ -106,7 +113,7 @@ export function pipelineSubject({ variables }: RunRecord): Pick<PipelineRequest,
 async function upload(
   client: QuorateClient,
   source: Project,
-  { plan, played, settings, detached, event, clusterUrl = client.url }: StartPipelineRequest,
+  { plan, played, settings, detached, event, submoduleProblems, clusterUrl = client.url }: StartPipelineRequest,
   options: PipelineOptions,
 ): Promise<Uploaded> {
   await using cleanup = new AsyncDisposableStack();
@@ -118,7 +125,8 @@ async function upload(
   const localChanges = source.localChanges === null ? undefined : (true as const);
   const catalog = new PackCatalog(client, { project: settings.template.project, clusterLevel }, call);
   const canJoinIndex = levelHas(clusterLevel, 'incrementalSources');
-  const { trees, recorded } = await prepareSources(cleanup, source, { plan, catalog, canJoinIndex }, options);
+  const wanted = { plan, event, catalog, canJoinIndex, submoduleProblems };
+  const { trees, recorded } = await prepareSources(cleanup, source, wanted, options);
   const { submodules, variants, content } = trees;
   const [sources, ...otherRoots] = new Set(variants.map(({ root }) => root));
   assert(sources !== undefined, 'a plan has a job');
@@ -229,19 +237,22 @@ function shortHash(value: unknown): string {
 /**
  * Builds each checkout variant that the jobs of the pipeline and its children need, and records the external includes
  * of the child pipelines.
+ * @throws InvalidConfig for an event, if the server of such an include has failed. No retry of a job would fetch it.
  */
 async function prepareSources(
   cleanup: AsyncDisposableStack,
   source: Project,
-  { plan, ...cluster }: Pick<TreesRequest, 'catalog' | 'canJoinIndex'> & { readonly plan: PipelinePlan },
+  { plan, event, ...wanted }: Omit<TreesRequest, 'jobs' | 'at'> & Pick<RunRecord, 'plan' | 'event'>,
   { onEvent }: PipelineOptions,
 ): Promise<{ readonly trees: CheckoutTrees; readonly recorded: RecordedSources }> {
   const { recorded, ...sources } = recordSources(source.request);
   const request = { ...source.request, ...sources };
-  const ofChildren: ConfigProblem[] = [];
+  const ofChildren: ChildProblems = { warnings: [], errors: [] };
   const jobs = await Array.fromAsync(variablesOfJobs(request, { plan, variables: request.variables }, [], ofChildren));
-  const trees = await buildJobTrees(cleanup, source, { jobs, at: FOLDERS.checkout, ...cluster });
-  for (const message of new Set([...ofChildren.map(formatProblem), ...trees.warnings]))
+  const outage = ofChildren.errors.find(lacksServer);
+  if (event !== undefined && outage !== undefined) throw outage;
+  const trees = await buildJobTrees(cleanup, source, { jobs, at: FOLDERS.checkout, ...wanted });
+  for (const message of new Set([...ofChildren.warnings.map(formatProblem), ...trees.warnings]))
     onEvent({ kind: 'warning', message });
   return { trees, recorded };
 }
@@ -249,13 +260,13 @@ async function prepareSources(
 /**
  * Yields the variables of each job, including those of child pipelines. If a child cannot be planned yet, the
  * variables of its trigger job approximate those of the child's jobs.
- * @param warnings collects the warnings of the children that can be planned
+ * @param problems collects what the planning of the children has found
  */
 async function* variablesOfJobs(
   request: PlanRequest,
   { plan, variables: given }: PipelineRecord,
   above: readonly string[],
-  warnings: ConfigProblem[],
+  problems: ChildProblems,
 ): AsyncGenerator<JobVariableLookup, void> {
   for (const job of plan.jobs) {
     yield lookupIn(Variables.ofJob(given, job));
@@ -266,11 +277,12 @@ async function* variablesOfJobs(
     try {
       const sources = { ...request, known: [], readArtifact: async () => null };
       const child = await planChild({ job, path, given, dotenv: [] }, sources);
-      warnings.push(...child.warnings.filter((warning) => !isDaemonWarning(warning)));
-      yield* variablesOfJobs(request, child, path, warnings);
+      problems.warnings.push(...child.warnings.filter((warning) => !isDaemonWarning(warning)));
+      yield* variablesOfJobs(request, child, path, problems);
     } catch (error) {
       // A child that cannot be planned is reported when its trigger job starts.
-      if (!(error instanceof Rejection || error instanceof InvalidConfig)) throw error;
+      if (error instanceof InvalidConfig) problems.errors.push(error);
+      else if (!(error instanceof Rejection)) throw error;
     }
   }
 }

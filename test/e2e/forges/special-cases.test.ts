@@ -141,6 +141,30 @@ describe('a repository of Gitea', needs('gitea', 'sandboxes'), () => {
     expect((await client.pipelines.list({ commit: early })).items).toMatchObject([{ owner: repository!.owner }]);
   });
 
+  it('prepares a push again while the server of an include of its child fails', async () => {
+    let requests = 0;
+    const server = createServer((_, response) => {
+      requests += 1;
+      response.writeHead(requests === 1 ? 503 : 200).end('inner: { script: "true" }');
+    });
+    const port = await freePort();
+    server.listen(port, '127.0.0.1');
+    onTestFinished(() => void server.close());
+    const trigger = { include: { remote: `http://127.0.0.1:${port}/child.yml` }, strategy: 'depend' };
+    const repo = await connectNew(cluster(), gitea, 'outage', { child: { trigger } });
+    // A sandbox cannot reach the server.
+    const admin = await cluster().client(...cluster().nodes);
+    const connection = { project: 'outage', url: `${gitea.url}/${repo.name}`, clusterUrl: admin.url };
+    const settings = { job: { isolation: 'process' } } as const;
+    await admin.call('POST /v1/repositories', {
+      body: { ...connection, token: await gitea.createToken('plain'), settings },
+    });
+    await admin.pipelines.changeSettings({ project: 'outage', allowIncludes: [`127.0.0.1:${port}`] });
+    const commit = repo.push('work', { changed: '' });
+    expect(await repo.verdictOf(commit), await repo.logOf(commit)).toBe('success');
+    expect(requests).toBe(2);
+  });
+
   it('fetches a private submodule, and reports a failure and its recovery', async () => {
     const variables = { GIT_SUBMODULE_STRATEGY: 'normal' };
     const repo = await connectNew(cluster(), gitea, 'parts', {
@@ -163,7 +187,9 @@ describe('a repository of Gitea', needs('gitea', 'sandboxes'), () => {
 
     repo.copy.git('submodule', 'add', '--branch', 'main', gitea.pushUrl('dev/lib'), 'lib');
     const files = { '.gitmodules': '[submodule "lib"]\npath = lib\nurl = ../lib.git\n' };
-    expect(await repo.verdictOf(repo.push('work', files))).toBe('failure');
+    const unfetched = repo.push('work', files);
+    expect(await repo.verdictOf(unfetched)).toBe('failure');
+    expect(await repo.logOf(unfetched)).toContain('if it is private, connect its repository too');
     await repo.quorate(['repo', 'connect', `${gitea.url}/dev/lib`, '--json'], `${await gitea.createToken('lib')}\n`);
     expect(await repo.verdictOf(repo.push('work', { library }))).toBe('success');
 

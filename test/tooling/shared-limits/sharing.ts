@@ -72,7 +72,7 @@ const SEPARATE = [
   'gitlabArtifactBytes', 'gitlabAttributesBytes',
   'pipelineFileBytes', 'pipelineEventBytes', 'pipelineTagMessageLength', 'pipelineCommitMessageBytes',
   'pipelineValues', 'pipelineNesting', 'pipelineIncludes',
-  'pipelineFetchMs', 'pipelineJobs', 'pipelineChildDepth', 'pipelineVariableLength', 'pipelineDotenvBytes',
+  'pipelineFetchMs', 'submoduleFetchMs', 'pipelineJobs', 'pipelineChildDepth', 'pipelineVariableLength', 'pipelineDotenvBytes',
   'pipelineCalledFolders', 'pipelineCalledPaths', 'pipelineCalledScriptBytes',
   'startedPipelines', 'pipelineDepth', 'pipelineProblemLength', 'pipelineVariables', 'pipelinePrivateVariables',
   'pipelineSettingsLength',

@@ -20,6 +20,7 @@ import {
 } from '../plan/job-checkout.ts';
 import { Checkout } from './checkout.ts';
 import { historyOf, type GitFolderRequest } from './history.ts';
+import type { SubmoduleProblems } from './mirror.ts';
 import type { Project } from './open-project.ts';
 import type { StoredPack } from './packs/pack-catalog.ts';
 import type { PackedHistory } from './packs/pack-history.ts';
@@ -50,6 +51,8 @@ export interface TreesRequest {
   readonly catalog: GitFolderRequest['catalog'];
   /** Whether the git index may be split (`divideIndex`), because every member writes job scripts that join it again. */
   readonly canJoinIndex: boolean;
+  /** Why submodules are missing, if the project is a mirror. */
+  readonly submoduleProblems?: SubmoduleProblems | undefined;
 }
 
 type Source = Pick<Project, 'checkout' | 'event' | 'privateFiles' | 'env'>;
@@ -79,7 +82,7 @@ export async function buildJobTrees(
 ): Promise<CheckoutTrees> {
   const found = await findSubmodules(cleanup, source.checkout);
   const available = found.filter((submodule) => submodule.checkout !== null);
-  const submodules = found.filter(({ isSkipped }) => !isSkipped).map(toSubmoduleInfo);
+  const submodules = found.filter(({ isSkipped }) => !isSkipped).map((one) => toSubmoduleInfo(one, request));
   const { env, checkout } = source;
   const digests = await DigestCache.open({ env, use: 'pipeline', folder: checkout.folder, now: Date.now() });
   const parts = new Parts(cleanup, source, digests, request);
@@ -114,9 +117,13 @@ export async function buildJobTrees(
   };
 }
 
-function toSubmoduleInfo(submodule: Submodule): SubmoduleInfo {
+function toSubmoduleInfo(submodule: Submodule, { submoduleProblems }: TreesRequest): SubmoduleInfo {
   const { path, outermost } = submodule;
-  return { path, outermost, problem: submodule.checkout === null ? submodule.problem : null };
+  return {
+    path,
+    outermost,
+    problem: submodule.checkout === null ? (submoduleProblems?.get(path) ?? submodule.problem) : null,
+  };
 }
 
 /**

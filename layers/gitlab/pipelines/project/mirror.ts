@@ -1,10 +1,12 @@
 import { glob, mkdir, readdir, rm } from 'node:fs/promises';
-import { join } from 'node:path';
-import { git, parseRemote } from '../../../../node/client/git.ts';
+import { join, posix } from 'node:path';
+import { git, type GitOptions, parseRemote } from '../../../../node/client/git.ts';
 import { errorMessage, Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
+import { shorten } from '../../../../src/base/text.ts';
 import { nameOfRepository, serverOfRepository } from '../../rules/forges/repository.ts';
 import type { Preparation } from '../../rules/forges/preparation.ts';
+import type { InvalidConfig } from '../config/problem.ts';
 import { commitOf } from './checkout.ts';
 import { GitSnapshot } from './snapshot.ts';
 import { submoduleName } from './submodule-name.ts';
@@ -14,30 +16,36 @@ import { submoduleName } from './submodule-name.ts';
 /** The error for a fetch that may succeed later. */
 export class ForgeUnreachable extends Error {}
 
-/** Returns whether a message of git says that the server has failed, and may answer later. */
-export function namesServerError(message: string): boolean {
-  return /(?:returned error:|RPC failed; HTTP) (?:5\d\d|429)\b/.test(message);
+/**
+ * Returns whether the message of a failed fetch says that the server has failed, and may answer later. A host that cannot
+ * be reached at all does not count, because a wrong address would hold up its branch through all retries.
+ */
+function namesServerError(message: string): boolean {
+  return /(?:returned error:|RPC failed; HTTP|HTTP status) (?:5\d\d|429)\b|Empty reply from server/.test(message);
 }
+
+/** Returns whether a configuration is invalid because the server of one of its includes has failed. */
+export function lacksServer({ problems }: InvalidConfig): boolean {
+  return problems.some(({ message }) => namesServerError(message));
+}
+
+/** Why submodules could not be fetched, by their paths in the project. */
+export type SubmoduleProblems = ReadonlyMap<string, string>;
 
 const BRANCHES_AND_TAGS = ['+refs/heads/*:refs/remotes/origin/*', '+refs/tags/*:refs/tags/*'];
 /** The ref that keeps the latest commit that was fetched by its id, so that the next fetch builds on it. */
 const FETCHED_REF = 'refs/quorate/fetched';
-const FETCH = [
-  ...[
-    // A submodule may name any URL, including one that runs a program or reads a folder.
-    'protocol.allow=never',
-    'protocol.http.allow=always',
-    'protocol.https.allow=always',
-    'protocol.version=2',
-    'gc.autoDetach=false',
-    'maintenance.autoDetach=false',
-    'core.hooksPath=/dev/null',
-  ].flatMap((setting) => ['-c', setting]),
-  'fetch',
-  '--quiet',
-  '--no-tags',
-  '--no-recurse-submodules',
-];
+const SETTINGS = [
+  // A submodule may name any URL, including one that runs a program or reads a folder.
+  'protocol.allow=never',
+  'protocol.http.allow=always',
+  'protocol.https.allow=always',
+  'protocol.version=2',
+  'gc.autoDetach=false',
+  'maintenance.autoDetach=false',
+  'core.hooksPath=/dev/null',
+].flatMap((setting) => ['-c', setting]);
+const FETCH = [...SETTINGS, 'fetch', '--quiet', '--no-tags', '--no-recurse-submodules'];
 
 /**
  * Returns the variables with which git reaches the connected repositories through the cluster.
@@ -73,7 +81,7 @@ export function gitVariablesFor(
 export async function updateMirror(
   folder: string,
   { url, commit, readable, predefined }: Pick<Preparation, 'url' | 'commit' | 'readable' | 'predefined'>,
-): Promise<readonly string[]> {
+): Promise<SubmoduleProblems> {
   await mkdir(folder, { recursive: true });
   // Only one job uses a mirror at a time, so any lock is that of a job that was killed.
   for await (const lock of glob(['*.lock', 'refs/**/*.lock'], { cwd: folder }))
@@ -101,12 +109,14 @@ export async function updateMirror(
       if (!commitIsRefused(error)) throw new ForgeUnreachable(errorMessage(error));
     });
   }
-  return await fetchSubmodules({ folder, url, commit }, readable);
+  return await fetchSubmodules({ folder, path: '', url, commit }, readable);
 }
 
 interface Source {
   /** The bare repository. */
   readonly folder: string;
+  /** The path of its files in the project. */
+  readonly path: string;
   /** The URL without `.git`. */
   readonly url: string;
   readonly commit: string;
@@ -127,9 +137,18 @@ async function originOf(folder: string): Promise<string | null> {
   );
 }
 
-async function fetchCommit(folder: string, commit: string, signal?: AbortSignal): Promise<void> {
+async function fetchCommit(folder: string, commit: string, options?: GitOptions): Promise<void> {
   if ((await commitOf(folder, commit)) !== null) return;
-  await git(folder, [...FETCH, 'origin', `+${commit}:${FETCHED_REF}`], signal && { signal });
+  await git(folder, [...FETCH, 'origin', `+${commit}:${FETCHED_REF}`], options);
+}
+
+/** Fetches from a host that is not connected. One that is silent gets less time than one with a long history. */
+async function fetchForeignCommit({ folder, commit }: Source): Promise<void> {
+  if ((await commitOf(folder, commit)) !== null) return;
+  await git(folder, [...SETTINGS, 'ls-remote', 'origin', 'HEAD'], {
+    signal: AbortSignal.timeout(LIMITS.pipelineFetchMs),
+  });
+  await fetchCommit(folder, commit, { signal: AbortSignal.timeout(LIMITS.submoduleFetchMs) });
 }
 
 /** @throws ForgeUnreachable */
@@ -149,11 +168,11 @@ function repositoryIsGone(error: unknown): boolean {
 }
 
 /** Fetches the submodules into the folders in which git keeps them. */
-async function fetchSubmodules(parent: Source, readable: readonly string[]): Promise<readonly string[]> {
+async function fetchSubmodules(parent: Source, readable: readonly string[]): Promise<SubmoduleProblems> {
   const snapshot = await GitSnapshot.ofCommit(parent.folder, parent.commit);
-  if ((await snapshot.read('.gitmodules')) === null) return [];
+  if ((await snapshot.read('.gitmodules')) === null) return new Map();
   const settings = await snapshot.settingsIn('.gitmodules');
-  const problems: string[] = [];
+  const problems = new Map<string, string>();
   for (const { path, commit } of await snapshot.gitlinks()) {
     const name = submoduleName(settings, path);
     if (name === null || /^(?:\/|\.\/?$)/.test(name) || settings.get(`submodule.${name}.update`) === 'none') continue;
@@ -162,7 +181,8 @@ async function fetchSubmodules(parent: Source, readable: readonly string[]): Pro
     const connected = readable.find((url) =>
       isSameRepository(url, address, /^(?:\.\.?\/|https?:)/.test(written) ? 'web' : 'ssh'),
     );
-    const source = { folder: join(parent.folder, 'modules', name), url: connected ?? address, commit };
+    const folder = join(parent.folder, 'modules', name);
+    const source = { folder, path: posix.join(parent.path, path), url: connected ?? address, commit };
     await removeEnclosingRepositories(join(parent.folder, 'modules'), name);
     try {
       // Objects from another address must not hide that this one is wrong.
@@ -173,17 +193,18 @@ async function fetchSubmodules(parent: Source, readable: readonly string[]): Pro
       // Git replaces the longest prefix, and `app.github.io` begins with the address of a connected `app`.
       if (connected === undefined)
         await git(source.folder, ['config', `url.${address}.git.insteadOf`, `${address}.git`]);
-      await fetchCommit(source.folder, commit, connected ? undefined : AbortSignal.timeout(LIMITS.pipelineFetchMs));
+      await (connected === undefined ? fetchForeignCommit(source) : fetchCommit(source.folder, commit));
     } catch (error) {
       if (connected !== undefined && namesServerError(errorMessage(error)))
         throw new ForgeUnreachable(errorMessage(error));
       if (connected !== undefined && !repositoryIsGone(error)) await expectReachable(parent.folder, connected);
       await rm(source.folder, { recursive: true, force: true });
       const advice = connected === undefined ? '; if it is private, connect its repository too' : '';
-      problems.push(`the submodule ${path} could not be fetched${advice}: ${errorMessage(error)}`);
+      const problem = `the submodule ${source.path} could not be fetched when the pipeline began${advice}`;
+      problems.set(source.path, `${problem}: ${shorten(errorMessage(error))}`);
       continue;
     }
-    problems.push(...(await fetchSubmodules(source, readable)));
+    for (const [inner, problem] of await fetchSubmodules(source, readable)) problems.set(inner, problem);
   }
   return problems;
 }
