@@ -179,6 +179,13 @@ function askingForProtection(context: ActionContext): OpenProjectOptions['confir
     askUser(context, `This run has ${changes}. Give it the protected variables ${plain(keys.join(', '))}?`);
 }
 
+function adviceOnWithheld({ localChanges }: Project, { stored }: StoredSettings): string {
+  if (stored?.protectedBy === 'forge') return 'to use them, push to a protected ref of a connected repository';
+  // The variable would also skip the question about local changes.
+  if (localChanges !== null) return 'to use them, run a pushed commit of a protected ref';
+  return 'if it should, add --variable CI_COMMIT_REF_PROTECTED=true';
+}
+
 /** Returns the warnings that have no position in the configuration. */
 function otherWarnings(project: Project, settings: StoredSettings): StoredSettings['warnings'] {
   return [...project.takeWarnings().map((message) => ({ message })), ...settings.warnings];
@@ -201,10 +208,7 @@ async function runPlanned(
   if (project.withheld.length > 0) {
     const message = `this ref does not get the protected variables ${[...new Set(project.withheld)].join(', ')}`;
     warnings.push({ message });
-    const next =
-      settings.stored?.protectedBy === 'forge'
-        ? 'to use them, push to a protected ref of a connected repository'
-        : 'if it should, add --variable CI_COMMIT_REF_PROTECTED=true';
+    const next = adviceOnWithheld(project, settings);
     await context.print({ note: `quorate: ${plain(message)}\n  next: ${next}` });
   }
   if (forecast !== null || plan === null) {

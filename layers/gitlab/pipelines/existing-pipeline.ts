@@ -50,7 +50,9 @@ export async function activatePipeline(
   };
   const variables = (settings.variablesFiles ?? []).flatMap((file) => file.variables);
   const sources = recordedOr(run.record, { others, changes });
-  const starter = new JobStarter(run, { others: sources.others, changesSince: sources.changes, variables });
+  const hasLocalProjects = Object.keys(settings.projectFolders ?? {}).length > 0;
+  const local = { others: sources.others, changesSince: sources.changes, variables, hasLocalProjects };
+  const starter = new JobStarter(run, local);
   const owned = cleanup.move();
   return { run, starter, [Symbol.asyncDispose]: () => owned.disposeAsync() };
 }

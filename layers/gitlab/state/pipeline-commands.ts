@@ -167,7 +167,7 @@ export const createPipeline = defineLogCommand({
       ...(title && { title }),
       ...(sources && { sources }),
       ...(repository && { repository }),
-      ...(localChanges && { localChanges }),
+      ...((localChanges || rights?.job?.hasLocalChanges) && { localChanges: true as const }),
       ...(event && { event }),
       ...(ofEvent?.group.trust === 'fork' && { fromFork: true as const }),
       ...(ofEvent && { sequence: ofEvent.event.sequence }),

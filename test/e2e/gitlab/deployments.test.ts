@@ -66,3 +66,26 @@ it('fails on request if no job runs', async () => {
   expect((await run(['--fail-if-empty', '--merge-request', 'main'])).code).toBe(1);
   expect((await run(['--fail-if-empty', '--play', 'deploy'])).code).toBe(0);
 });
+
+it('marks a pipeline that a job with local changes starts', async () => {
+  const outer = { script: 'quorate pipeline run --file inner.yml --cpu 0.1' };
+  const { client, copy, run } = await pushedProject('nested', { outer });
+  copy.write({ 'inner.yml': 'inner: { script: "true" }' });
+  copy.commit();
+  expect((await run()).code).toBe(0);
+  const { items } = await client.pipelines.list({ project: 'nested' });
+  expect(items.map(({ localChanges }) => localChanges)).toEqual([true, true]);
+});
+
+it('marks the jobs of a child that includes a local folder of the user who plays it', async () => {
+  const script = 'echo "include: { project: team/templates, file: deploy.yml }" > child.yml';
+  const generate = { stage: 'build', script, artifacts: { paths: ['child.yml'] } };
+  const trigger = { include: { artifact: 'child.yml', job: 'generate' }, strategy: 'depend' };
+  const { client, quorate, run } = await pushedProject('included', { generate, child: { when: 'manual', trigger } });
+  const templates = await projectFolder({ 'deploy.yml': 'deploy: { script: "true" }' });
+  const { id } = JSON.parse((await run(['--json'])).stdout).pipeline;
+  const played = await quorate(['play', 'child', id, '--include-project', `team/templates=${templates.path}`]);
+  expect(played.code, played.stdout + played.stderr).toBe(0);
+  const { items } = await client.jobs.list({ group: id, label: ['ref.changed=true'] });
+  expect(items.map(({ spec }) => spec.name)).toEqual(['child > deploy']);
+});

@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { git } from '../../../../node/client/git.ts';
+import { askGit, git } from '../../../../node/client/git.ts';
 import type { VariableValues } from '../../rules/job/variables.ts';
-import type { Checkout } from './checkout.ts';
+import { Checkout } from './checkout.ts';
 import { submoduleName } from './submodule-name.ts';
 
 /** What a pipeline runs on that the server of its repository does not have. */
@@ -18,9 +18,31 @@ export async function findLocalChanges(
   event: VariableValues,
   env: NodeJS.ProcessEnv,
 ): Promise<LocalChanges | null> {
+  if (checkout.commit === null) return await findChangesOfSubfolder(checkout, event, env);
+  if ((await checkout.hasChanges()) || (await hasChangedSubmodule(checkout))) return 'uncommitted files';
+  return await findUnpushedCommits(checkout, event, env);
+}
+
+/** A project in a subfolder of a repository runs only the files of that folder. */
+async function findChangesOfSubfolder(
+  checkout: Checkout,
+  event: VariableValues,
+  env: NodeJS.ProcessEnv,
+): Promise<LocalChanges | null> {
+  const snapshot = await checkout.snapshot();
+  const committed = await askGit(checkout.folder, ['rev-parse', '--verify', 'HEAD:./']);
+  const top = await askGit(checkout.folder, ['rev-parse', '--show-toplevel']);
+  if (top === null || snapshot?.tree !== committed || (await hasChangedSubmodule(checkout))) return 'uncommitted files';
+  await using repository = await Checkout.open(top, null);
+  return await findUnpushedCommits(repository, event, env);
+}
+
+async function findUnpushedCommits(
+  checkout: Checkout,
+  event: VariableValues,
+  env: NodeJS.ProcessEnv,
+): Promise<LocalChanges | null> {
   const { commit } = checkout;
-  if (commit === null || (await checkout.hasChanges()) || (await hasChangedSubmodule(checkout)))
-    return 'uncommitted files';
   // A workflow runs for a commit of its forge, which need not be on a branch.
   if (env['GITHUB_SHA'] === commit) return null;
   const firstRef = (...filters: readonly string[]): Promise<string | null> =>

@@ -95,7 +95,9 @@ export class JobStarter {
     const stored = withRegistry(pipeline.variables, this.#run.group.project);
     const project = await this.#projectVariables(stored);
     const given = { ...stored, project, pipeline: [...stored.pipeline, ...manual] };
-    const { record, group } = this.#run;
+    const { group } = this.#run;
+    // A child can have local changes that its run lacks.
+    const record = { ...this.#run.record, localChanges: pipeline.localChanges ?? this.#run.record.localChanges };
     const pipelineUrl = record.clusterUrl && `${record.clusterUrl}/ui/pipelines/${group.id}`;
     const trigger = path.length > 1 ? this.#run.submittedJob(path.slice(0, -1)) : null;
     const environmentAbove = trigger === null ? undefined : deploymentOf(trigger.spec);
@@ -267,8 +269,9 @@ export class JobStarter {
     // The children that are known at the start were checked then, but a generated one was not.
     const release = record.event === undefined ? undefined : warnings.map(formatProblem).find(isReleaseWarning);
     if (release !== undefined) throw new Rejection('invalidRequest', release);
+    const localChanges = this.#local.hasLocalProjects ? true : start.run.localChanges;
     // The child inherits `skipsEarly`, because its run may have begun below cluster level 5, which lacks that rule.
-    const child = { plan: { ...plan, skipsEarly: record.plan.skipsEarly }, variables };
+    const child = { plan: { ...plan, skipsEarly: record.plan.skipsEarly }, variables, localChanges };
     await this.#run.submit(start, triggerSpec(start, await storeRecord(client, group.project, child)));
   }
 

@@ -93,7 +93,7 @@ export function computePipelineState(
   facts: RunFacts,
   above: JobIdentity = { path: [], generation: 0 },
 ): PipelineState {
-  const { plan, variables } = record;
+  const { plan, variables, localChanges } = record;
   const { isStopped, decisions } = facts;
   const known = new Map<PlannedJob, PipelineJobState>();
   const played = new Set<PlannedJob>();
@@ -129,7 +129,7 @@ export function computePipelineState(
       isStopped && (outcome.status !== 'skipped' || planned.when === 'always') ? 'canceled' : outcome.status;
     return known.get(planned) ?? { ...outcome, status, ...instance, view: null, child: null };
   });
-  return { plan, variables, status: combinedStatus(jobs), isStopped, jobs };
+  return { plan, variables, ...(localChanges && { localChanges }), status: combinedStatus(jobs), isStopped, jobs };
 }
 
 function submittedState(instance: Instance, submitted: SubmittedPipelineJob, facts: RunFacts): PipelineJobState {

@@ -42,6 +42,8 @@ export interface PipelineRecord {
   readonly plan: PipelinePlan;
   /** The given variables. The value of a private variable only says where its secret is. */
   readonly variables: GivenVariables;
+  /** Set if the pipeline has files or commits that were not pushed. */
+  readonly localChanges?: true | undefined;
 }
 
 /** The first pipeline of a run, and what its children share with it. */
@@ -65,8 +67,6 @@ export interface RunRecord extends PipelineRecord {
   readonly settings: JobSettings;
   /** The event of a connected repository that has started the run. */
   readonly event?: string | undefined;
-  /** Set if the run has files or commits that were not pushed. */
-  readonly localChanges?: true | undefined;
   /** Set if the sources of an event have pointers instead of the files of Git LFS. */
   readonly lacksLfs?: true;
   /** The URL at which users reach the cluster, for `CI_PIPELINE_URL`. Records of earlier versions lack it. */

@@ -11,6 +11,8 @@ export interface LocalSources {
   readonly changesSince: (ref: string) => Promise<readonly string[] | null>;
   /** The project variables, which rules need because the record does not contain private values. */
   readonly variables: readonly CiVariable[];
+  /** Whether folders of this machine stand in for included projects. */
+  readonly hasLocalProjects?: boolean;
   readonly onUnknownValue?: PlanRequest['onUnknownValue'];
 }
 

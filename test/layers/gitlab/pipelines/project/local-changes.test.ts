@@ -47,3 +47,18 @@ it('accepts only the tag that was fetched if it knows no remote branch', async (
   copy.git('tag', 'v2');
   expect(await localChanges()).toBe('commits that may not be pushed');
 });
+
+it('looks only at the files of a project in a subfolder, and at the commit of its repository', async () => {
+  const { origin, copy, localChanges } = await setUp();
+  origin.git('switch', 'main');
+  origin.write({ 'api/.gitlab-ci.yml': 'check: { script: x }' });
+  origin.commit();
+  copy.git('pull', 'origin', 'main');
+  const options = { directory: `${copy.path}/api` };
+  copy.write({ elsewhere: '' });
+  expect(await localChanges(options)).toBeNull();
+  copy.write({ 'api/page': '' });
+  expect(await localChanges(options)).toBe('uncommitted files');
+  copy.commit();
+  expect(await localChanges(options)).toBe('unpushed commits');
+});
