@@ -46,15 +46,16 @@ export const secretNames = z
   .max(LIMITS.jobSecrets)
   .refine((names) => new Set(names).size === names.length, 'must not list a secret twice');
 
-export const secretValue = textWithoutNul
-  .refine(
-    (value) => bytesOf(value) <= LIMITS.secretBytes,
-    `must have at most ${LIMITS.secretBytes} bytes (secretBytes)`,
-  )
-  .refine(
-    (value) => maskedLines(value).length > 0,
-    `must have a line of at least ${MASKED_BYTES_MIN} bytes: a shorter one cannot be masked in logs`,
-  );
+/** The value of a secret that need not be masked. */
+export const unmaskedSecretValue = textWithoutNul.refine(
+  (value) => bytesOf(value) <= LIMITS.secretBytes,
+  `must have at most ${LIMITS.secretBytes} bytes (secretBytes)`,
+);
+
+export const secretValue = unmaskedSecretValue.refine(
+  (value) => maskedLines(value).length > 0,
+  `must have a line of at least ${MASKED_BYTES_MIN} bytes: a shorter one cannot be masked in logs`,
+);
 
 /** Returns the lines of a value that are masked wherever they occur in a log. */
 export function maskedLines(value: string): readonly string[] {

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { secretValue } from '../../../src/access/secret.ts';
+import { secretValue, unmaskedSecretValue } from '../../../src/access/secret.ts';
 import { Rejection } from '../../../src/base/errors.ts';
 import { shortText, textWithoutNul } from '../../../src/base/fields.ts';
 import { LIMITS } from '../../../src/base/limits.ts';
@@ -44,7 +44,9 @@ const variable = variableName
     raw: z.boolean().default(false).describe('Whether references to other variables in the value are left unexpanded.'),
   })
   .superRefine((given, context) => {
-    const [issue] = isPrivate(given) ? (secretValue.safeParse(given.value).error?.issues ?? []) : [];
+    // As in GitLab, a protected variable or a file can be too short to be masked.
+    const schema = given.protected || given.file ? unmaskedSecretValue : secretValue;
+    const [issue] = isPrivate(given) ? (schema.safeParse(given.value).error?.issues ?? []) : [];
     if (issue !== undefined)
       context.addIssue({ code: 'custom', path: ['value'], message: `is private, so it ${issue.message}` });
   });

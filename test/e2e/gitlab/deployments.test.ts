@@ -46,6 +46,16 @@ it('asks before local changes get protected variables, but only in a terminal', 
   expect((await run()).stderr).toContain('this run has local changes: commits that may not be pushed');
 });
 
+it('stores a protected variable that is too short to be masked', async () => {
+  const { client, run } = await pushedProject('short', { deploy: { script: 'echo "user: $NAME$EMPTY."' } });
+  const setVariables = [
+    { key: 'NAME', value: 'deploy', protected: true },
+    { key: 'EMPTY', value: '', protected: true },
+  ];
+  await client.pipelines.changeSettings({ project: 'short', setVariables });
+  expect((await run()).stdout).toContain('user: deploy.');
+});
+
 it('warns before an outdated deployment, never repeats it, and records it', async () => {
   const deploy = { script: 'true', when: 'manual', environment: 'production', retry: 'never' };
   const { client, push, quorate, run } = await pushedProject('outdated', { build: { script: 'true' }, deploy });
