@@ -61,7 +61,8 @@ export function notePipelineResult(changes: ChangeSet, pipeline: Pipeline): void
   const passedJobs = pipeline.counts.success ?? 0;
   const hasRunMore = known?.createdAt === createdAt && passedJobs > (known.passedJobs ?? 0);
   if (!hasFailed && status === 'manual' && known?.wasPlayed && !hasRunMore) return;
-  const words = ['pipeline', `${project}#${number ?? id}`, repository, ref, commit?.slice(0, 8)];
+  const ofRequest = pipeline.source === 'merge_request_event' && '(pull request)';
+  const words = ['pipeline', `${project}#${number ?? id}`, repository, ref, commit?.slice(0, 8), ofRequest];
   noteResult(changes, {
     project,
     subject,

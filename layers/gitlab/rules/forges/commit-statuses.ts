@@ -230,6 +230,9 @@ function isExcused(facts: EventFacts, all: readonly EventFacts[]): boolean {
   if (isRefGone && others.some((other) => other.isCurrent && isOfPush(other.event) === isOfPush(event))) return true;
   // Anyone can open and close a pull request for a commit that has long been tested.
   if (isRefGone && event.stage.kind === 'superseded' && !isOfPush(event) && others.length > 0) return true;
+  // Nobody will play the manual job of a closed pull request, whose commit may now be that of its target.
+  const isAbandoned = isRefGone && !isOfPush(event) && pipeline?.status === 'manual' && !hasFailedJob(pipeline);
+  if (isAbandoned && others.some((other) => other.isCurrent)) return true;
   const isCancelled = pipeline?.status === 'canceled' && !isCurrent && !hasFailedJob(pipeline);
   // No later event would test a ref that has stayed at the commit, as after its pipeline has expired.
   const isSuperseded = event.stage.kind === 'superseded' && (!isCurrent || isForgotten);

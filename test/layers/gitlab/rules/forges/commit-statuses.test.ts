@@ -48,6 +48,8 @@ describe('the status of a commit', () => {
       [ran(BRANCH, 'success'), withoutJobs(BRANCH)],
       'success',
     ],
+    ['a closed request at a manual job', [ran(BRANCH, 'success'), gone(ran(REQUEST, 'manual'))], 'success'],
+    ['an open request at a manual job', [ran(BRANCH, 'success'), ran(REQUEST, 'manual')], 'pending'],
     ['a tested push whose pull request has no jobs', [ran(BRANCH, 'success'), withoutJobs(REQUEST)], 'success'],
     [
       'a pull request without jobs beside another branch',
