@@ -25,6 +25,7 @@ import {
 } from '../rules/forges/repository.ts';
 import { commitKey, type EventWithRef, isOfForge, type RepositoryEvent } from '../rules/forges/repository-event.ts';
 import type { VariableValues } from '../rules/job/variables.ts';
+import { nextPipelineIid } from '../rules/pipelines/pipeline-iid.ts';
 import type { EventStep } from '../state/advance-event.ts';
 import { eventsOfRef, findUntestedRefs, isSourceOfRequest, lacksEvent } from '../state/repository-events.ts';
 import { OWNER_ENDED, problemOfRepository } from '../state/repository-problem.ts';
@@ -251,6 +252,7 @@ export class EventIntake {
     const { position, trust } = seen;
     const { project, url, clusterUrl, settings } = repository;
     const others = trust === 'fork' ? [repository] : this.#tables.repositories.by.project.of(project).from();
+    const iid = nextPipelineIid(Date.now(), repository.lastIid);
     const preparation: Preparation = {
       project,
       url,
@@ -263,6 +265,7 @@ export class EventIntake {
       trust,
       predefined: {
         CI_PIPELINE_SOURCE: isOfForge(event) ? 'push' : event.cause,
+        CI_PIPELINE_IID: String(iid),
         ...(repository.ownId !== undefined && { CI_PROJECT_ID: repository.ownId }),
         CI_COMMIT_REF_PROTECTED: String(trust === 'protected'),
         CI_COMMIT_BEFORE_SHA: base.before ?? noCommitLike(position.commit),
@@ -276,6 +279,7 @@ export class EventIntake {
       position,
       ...base,
       trust,
+      iid,
       job: newId() as JobId,
       spec: preparationSpec(repository, preparation),
     };

@@ -59,7 +59,7 @@ const isStep = variants({
   /** The event stays received, and a new one with this id says that the branch has been where it begins. */
   infer: { event: isKeyPart },
   awaitApproval: { ...ACCEPTED_FIELDS, isDoubted: isBoolean },
-  prepare: { ...ACCEPTED_FIELDS, trust: oneOf(...REF_TRUSTS), job: isNewJobId, spec: isSpec },
+  prepare: { ...ACCEPTED_FIELDS, trust: oneOf(...REF_TRUSTS), iid: isCount, job: isNewJobId, spec: isSpec },
 });
 export type EventStep = Checked<typeof isStep>;
 
@@ -211,6 +211,7 @@ function acceptEvent(
   const spec = { ...step.spec, ...(dependsOn.length > 0 && { dependsOn }) };
   const submitted = submitPreparation(changes, repository, { ...step, spec });
   if (!submitted.ok) return failEvent(changes, repository, event, submitted);
+  changes.put(state.of(GitlabTables).repositories, repository.id, { ...repository, lastIid: step.iid });
   putEvent(changes, { ...event, job: step.job, stage: { kind: 'preparing', trust: step.trust } });
   return DONE;
 }

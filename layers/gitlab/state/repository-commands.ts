@@ -102,7 +102,12 @@ export const connectRepository = defineLogCommand({
     if (refusal !== null) return refusal;
     const ofRefs = { knowsRefs: known?.knowsRefs ?? false, ...(known?.isRestored && { isRestored: known.isRestored }) };
     const fresh = { owner: toPrincipal(caller), problems: { reading: null, reporting: null } };
-    changes.put(repositories, given.id, { ...given, ...fresh, ...ofRefs });
+    changes.put(repositories, given.id, {
+      ...given,
+      ...fresh,
+      ...ofRefs,
+      ...(known?.lastIid && { lastIid: known.lastIid }),
+    });
     if (known === undefined) return DONE;
     noteForgeAccess(changes, known, 'working');
     takeOverWork(changes, known, fresh.owner);

@@ -1,6 +1,7 @@
 import { basename, posix } from 'node:path';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import { type CiVariable, slugOf, type VariableValues } from '../../rules/job/variables.ts';
+import { nextPipelineIid } from '../../rules/pipelines/pipeline-iid.ts';
 import { askGit, NO_REMOTE, type GitRemote } from '../../../../node/client/git.ts';
 import { baseVariables, NO_COMMIT } from './changes.ts';
 import { type Checkout, isBareRepository } from './checkout.ts';
@@ -10,9 +11,6 @@ import { type Checkout, isBareRepository } from './checkout.ts';
 /** Matches the variables that describe the event. If the user sets one, the others are derived from it. */
 export const EVENT_VARIABLE =
   /^CI_(?:COMMIT_|MERGE_REQUEST_|PIPELINE_|PROJECT_|SERVER_|DEFAULT_BRANCH$|OPEN_MERGE_REQUESTS$)/;
-
-/** The time from which `CI_PIPELINE_IID` counts seconds, so that it grows and fits into 31 bits. */
-const FIRST_PIPELINE_AT = Date.UTC(2026, 0);
 
 /**
  * Returns GitLab's predefined variables of a pipeline.
@@ -38,7 +36,7 @@ export async function eventVariables(
     CI_SERVER_NAME: 'Quorate',
     CI_TEMPLATE_REGISTRY_HOST: 'registry.gitlab.com',
     CI_PIPELINE_ID: String(now),
-    CI_PIPELINE_IID: String(Math.floor((now - FIRST_PIPELINE_AT) / 1000)),
+    CI_PIPELINE_IID: String(nextPipelineIid(now)),
     CI_PIPELINE_CREATED_AT: new Date(now).toISOString().replace(/\.\d+/, ''),
     ...project,
     ...ref,

@@ -48,6 +48,8 @@ export interface Repository extends RepositoryAddress {
   readonly knowsRefs: boolean;
   /** Set from the restore of a backup until the next comparison of the refs. */
   readonly isRestored?: true;
+  /** The `CI_PIPELINE_IID` of the last event that was prepared. */
+  readonly lastIid?: number;
   /** Why the cluster cannot read the forge, or cannot post statuses there. */
   readonly problems: Readonly<Record<ForgeActivity, string | null>>;
 }

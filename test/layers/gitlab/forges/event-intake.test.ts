@@ -540,6 +540,19 @@ it('names no pull request to a push while it was closed, although it is open aga
   expect(spec.stdin).not.toContain('CI_OPEN_MERGE_REQUESTS');
 });
 
+it('gives each pipeline a higher CI_PIPELINE_IID, also after a new connection', async () => {
+  const branch = leader();
+  for (let round = 0; round < 3; round += 1) {
+    branch.deliver(branch.push(), branch.push());
+    await branch.work();
+    branch.replica.local(connectRepository('app'));
+  }
+  const jobs = branch.events().map(({ job }) => branch.replica.state.jobs.get(job!)!);
+  const numbers = jobs.map(({ spec }) => Number(JSON.parse(spec.stdin!).predefined.CI_PIPELINE_IID));
+  expect([...new Set(numbers)].toSorted((a, b) => a - b)).toEqual(numbers);
+  expect(numbers).toHaveLength(6);
+});
+
 it('ends all waiting pushes of a deleted branch', async () => {
   const branch = leader();
   branch.deliver(branch.push(), branch.push());

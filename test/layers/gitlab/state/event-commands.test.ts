@@ -85,7 +85,7 @@ function prepare(replica: TestReplica) {
     ...REPOSITORY_COMMANDS.advanceRepositoryEvent,
     index: repositoryEvents.get('e1')!.index,
     previous: repositoryHeads.get('app refs/heads/main')?.event ?? null,
-    step: { kind: 'prepare', position, trust: 'unprotected', job: jobId(1), spec: { command: ['true'] } },
+    step: { kind: 'prepare', position, trust: 'unprotected', iid: 1, job: jobId(1), spec: { command: ['true'] } },
   } as never);
   return result;
 }
