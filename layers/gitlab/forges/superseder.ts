@@ -47,23 +47,19 @@ export class Superseder {
       .filter((pipeline) => pipeline !== undefined);
   }
 
-  /** Returns the earlier pipelines of a ref that still run. One that a user has played or retried is spared. */
+  /** Returns the earlier pipelines of a ref that still run. One that a user has played or retried since is spared. */
   #supersededBy(newer: Pipeline): readonly Pipeline[] {
     const { pipelines, repositoryEvents } = this.#context.replica.state.of(GitlabTables);
-    const refOf = ({ event = '' }: Pipeline): string | null => {
-      const found = repositoryEvents.get(event);
-      return found?.repository === this.#id && isOfForge(found) ? found.ref : null;
-    };
-    const ref = refOf(newer);
+    const push = repositoryEvents.get(newer.event ?? '');
     // The repository may have been disconnected since the pipeline was listed.
-    if (ref === null) return [];
-    // Two pushes of one commit have different changes, and its status needs the jobs of both.
-    const isNeeded = ({ commit }: Pipeline): boolean => commit === newer.commit && parseRef(ref).kind === 'branch';
-    return pipelines.by.status
-      .of('running')
-      .from()
-      .filter((other) => (other.sequence ?? 0) < (newer.sequence ?? 0) && other.epoch === 0 && refOf(other) === ref)
-      .filter((other) => !isNeeded(other))
-      .toArray();
+    if (push === undefined || push.ref === null) return [];
+    const isOfBranch = parseRef(push.ref).kind === 'branch';
+    const isSuperseded = ({ event = '', commit, sequence = 0, epochIndex = sequence }: Pipeline): boolean => {
+      const earlier = repositoryEvents.get(event);
+      if (earlier?.repository !== this.#id || earlier.ref !== push.ref || epochIndex >= push.sequence) return false;
+      // Two pushes of one commit have different changes, and its status needs the jobs of both.
+      return commit !== newer.commit || (isOfForge(earlier) && !isOfBranch);
+    };
+    return pipelines.by.status.of('running').from().filter(isSuperseded).toArray();
   }
 }

@@ -31,7 +31,10 @@ export const NOT_STARTED = {
 } as const satisfies Partial<Pipeline>;
 
 export function putPipeline(changes: ChangeSet, pipeline: Omit<Pipeline, 'index'>): void {
-  changes.put(changes.state.of(GitlabTables).pipelines, pipeline.id, { ...pipeline, index: changes.now.index });
+  const { pipelines } = changes.state.of(GitlabTables);
+  const { index } = changes.now;
+  const beginsEpoch = pipeline.event !== undefined && pipeline.epoch > (pipelines.get(pipeline.id)?.epoch ?? 0);
+  changes.put(pipelines, pipeline.id, { ...pipeline, ...(beginsEpoch && { epochIndex: index }), index });
   reportAgain(changes, pipeline);
 }
 

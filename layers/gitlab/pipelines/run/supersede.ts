@@ -3,13 +3,16 @@ import { Rejection } from '../../../../src/base/errors.ts';
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { QuorateClient } from '../../../../src/client/client.ts';
 import { isClientError } from '../../../../src/client/http/client-error.ts';
-import { holdsGroupForRunningChild, holdsResourceGroup } from './job-spec.ts';
+import { failureSpec, holdsGroupForRunningChild, holdsResourceGroup } from './job-spec.ts';
 import type { PipelineListener } from './pipeline-event.ts';
-import { allJobs, allPipelines, hasStarted } from './pipeline-state.ts';
+import { allJobs, allPipelines, hashJobPath, hasStarted, type PipelineJobState } from './pipeline-state.ts';
 import { PIPELINE_LABELS } from './record.ts';
 import { hasEnded } from './status.ts';
 import { stopPipeline } from './stop-pipeline.ts';
 import { StoredRun } from './stored-run.ts';
+
+/** After this time, the placeholder of a superseded job fails if a crash has prevented its cancellation. */
+const PLACEHOLDER_DELAY_MS = 10 * 60_000;
 
 /**
  * Cancels the interruptible work of earlier pipelines of the same working copy and ref, as a new push does in GitLab.
@@ -95,10 +98,17 @@ export async function interrupt(run: StoredRun): Promise<boolean> {
       await stopPipeline(run.client, run.group.id);
       return true;
     case 'interruptible': {
+      // Pipelines from a working copy keep the behaviour of earlier versions, in which their later jobs start.
+      if (run.record.event !== undefined)
+        await submitPlaceholders(
+          run,
+          jobs.filter((job) => !exempt.includes(job)),
+        );
+      const spared = new Set(exempt.map(({ path }) => hashJobPath(path)));
       // A trigger job keeps its resource group while its child runs, because that may have jobs that go on.
-      const interruptible = jobs.flatMap((job) => {
-        const { planned, view, child } = job;
-        const isNeeded = holdsGroupForRunningChild(job) || exempt.includes(job);
+      const interruptible = allJobs(run.state()).flatMap((job) => {
+        const { planned, view, child, path } = job;
+        const isNeeded = holdsGroupForRunningChild(job) || spared.has(hashJobPath(path));
         if (!planned.interruptible || view === null || isFinalView(view) || isNeeded) return [];
         // A waiting trigger job may get its machine meanwhile. It then begins its child, and must go on too.
         return { id: view.id, mode: holdsResourceGroup(planned) && child === null ? 'queued' : 'any' } as const;
@@ -107,5 +117,16 @@ export async function interrupt(run: StoredRun): Promise<boolean> {
       for (const { id, mode } of interruptible) if (await run.cancelJob(id, mode)) hasCancelled = true;
       return hasCancelled;
     }
+  }
+}
+
+/** Submits a waiting placeholder for each interruptible job that is still to come, so that it can be cancelled too. */
+async function submitPlaceholders(run: StoredRun, jobs: readonly PipelineJobState[]): Promise<void> {
+  const notBefore = new Date(Date.now() + PLACEHOLDER_DELAY_MS).toISOString();
+  for (const job of jobs) {
+    const { planned, path, status } = job;
+    if (!planned.interruptible || (status !== 'blocked' && status !== 'ready')) continue;
+    const spec = failureSpec({ run: run.record, job: planned, path }, 'ERROR: a newer commit has superseded the job');
+    await run.submit(job, { ...spec, notBefore });
   }
 }

@@ -80,6 +80,8 @@ export interface Pipeline extends PipelineSummary, PipelineSubject {
    * run. The controller must then read the group and jobs again, because summaries of an earlier epoch are refused.
    */
   readonly epoch: number;
+  /** The log index at which the epoch has begun. Only the pipelines of events have it, once they have had two epochs. */
+  readonly epochIndex?: number;
   /** Set from level 6 once a user has played or retried one of its jobs. */
   readonly wasPlayed?: true;
   /** Whether the pipeline was cancelled, and the controller has not counted its jobs since. */
