@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { utimesSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
@@ -5,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { startHere } from '../../support/command-line/command-here.ts';
 import { needs } from '../../support/needs/needs.ts';
 import { projectFolder } from '../../support/workloads/project-folder.ts';
-import { WITH_PATHS } from './crates.ts';
+import { manifest, WITH_PATHS } from './crates.ts';
 
 /** A build script that fails if it finds its own output or the program of an earlier run. */
 const ONCE = `fn main() {
@@ -29,5 +30,32 @@ describe('with Cargo', needs('cargo'), () => {
     };
     expect(await codeWith(1)).toBe(1);
     expect(await codeWith(0)).toBe(0);
+  });
+
+  it.each([
+    { name: 'an uploaded target', folder: 'target', command: ['sh', 'run'], isBuilt: true },
+    { name: 'an uploaded folder of another name', folder: 'out', command: ['cargo', 'test'], isBuilt: true },
+    { name: 'a new folder of another name', folder: 'out', command: ['cargo', 'test'], isBuilt: false },
+    {
+      name: 'the target of a manifest',
+      folder: 'target',
+      command: ['cargo', 'test', '--manifest-path=app/Cargo.toml'],
+    },
+  ])('starts the current program in $name', { timeout: 300_000 }, async ({ folder, command, isBuilt }) => {
+    const root = command.length > 2 ? 'app/' : '';
+    const project = await projectFolder({
+      run: 'cargo test',
+      [`${root}Cargo.toml`]: manifest('app'),
+      [`${root}src/main.rs`]: 'fn main() {}',
+      [`${root}tests/cli.rs`]: `#[test] fn runs() {
+        assert_eq!(std::process::Command::new("${folder}/debug/app").status().unwrap().code(), Some(7)) }`,
+      ...(folder !== 'target' && { '.cargo/config.toml': `build.target-dir = "${folder}"` }),
+    });
+    if (isBuilt) execFileSync('cargo', ['build', '--quiet'], { cwd: project.path });
+    project.write({ [`${root}src/main.rs`]: 'fn main() { std::process::exit(7) }' });
+    const env = { PATH: process.env['PATH']!, HOME: homedir(), XDG_CACHE_HOME: (await projectFolder({})).path };
+    const flags = ['-C', project.path, '--local', '--no-history', '--retries', '0'];
+    const { code, stdout, stderr } = await startHere(['test', ...flags, '--', ...command], env).ended;
+    expect(code, stdout + stderr).toBe(0);
   });
 });

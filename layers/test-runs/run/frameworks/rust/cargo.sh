@@ -1,15 +1,30 @@
 # The functions that prepare a step for Cargo.
 # shellcheck disable=SC2154 # Every step has `_work`.
 
-# `quorate_prepare_target KEY MINUTES NAMED` prepares the target folder of a step. NAMED is the command's `--target-dir`.
+# `quorate_prepare_target KEY MINUTES NAMED MANIFEST` prepares the target folder of a step. NAMED and MANIFEST are the
+# command's `--target-dir` and `--manifest-path`.
 quorate_prepare_target() {
   export CARGO_TERM_COLOR=never
-  if ! quorate_shares_target "$3"; then
-    quorate_choose_target "$1" "$2"
-    quorate_use_target
-  elif [ -n "$3" ]; then
-    export CARGO_TARGET_DIR="$3"
+  if quorate_shares_target "$3"; then
+    [ -z "$3" ] || export CARGO_TARGET_DIR="$3"
+    return
   fi
+  quorate_find_usual_target "$3" "$4"
+  _link=
+  # Tests may start the programs in a folder that was uploaded or prepared, so Cargo must replace them there.
+  if [ -d "$_usual" ] && [ ! -L "$_usual" ]; then _target=$_usual; else quorate_choose_target "$1" "$2"; fi
+  quorate_use_target
+}
+
+# `quorate_find_usual_target NAMED MANIFEST` sets `$_usual` to the folder in which Cargo would build, if the project has it.
+quorate_find_usual_target() {
+  _usual=$(env ${1:+"CARGO_TARGET_DIR=$1"} cargo metadata --no-deps --offline --format-version 1 \
+    ${2:+--manifest-path "$2"} 2>/dev/null </dev/null | sed -n 's/.*"target_directory":"\([^"\]*\)".*/\1/p')
+  [ -n "$_usual" ] || [ ! -f Cargo.toml ] || _usual=$(pwd -P)/target
+  case $_usual in
+    "$(cd "$_work/project" && pwd -P)"/*) ;;
+    *) _usual= ;;
+  esac
 }
 
 # `quorate_shares_target NAMED` succeeds if other steps of a script may have filled the target folder, or may read it.
@@ -24,7 +39,6 @@ quorate_shares_target() {
 # `quorate_choose_target KEY MINUTES` sets `$_target` to the worker's target folder. Without a cluster, the folders of a
 # project are saved under its key, and are removed after that many minutes without use.
 quorate_choose_target() {
-  _link=
   _saved=${XDG_CACHE_HOME:-$HOME/.cache}/quorate/cargo/$1
   case $QUORATE_TEST_CACHE in
     "$_work"/*) quorate_choose_cached_target ;;
@@ -85,25 +99,28 @@ quorate_remove_own_output() {
 # which say nothing in a copy. All that other workers have compiled is therefore made older than any source. Crates from
 # registries and git stay valid, since versions identify them.
 #
-# The link `target` exists because tests may write to that folder, or start programs in it.
+# The usual folder becomes a link, because tests may write to it, or start programs in it.
 quorate_use_target() {
   if [ "$(cat "$_work/cargo-target" 2>/dev/null)" != "$_target" ]; then
-    quorate_remove_own_output
+    [ "$_target" = "$_usual" ] || quorate_remove_own_output
     mkdir -p "$_target" || exit
     TZ=UTC find "$_target" -type f -exec touch -t 197001010000 {} + || exit
     printf %s "$_target" >"$_work/cargo-target"
   fi
   export CARGO_TARGET_DIR="$_target" CARGO_BUILD_BUILD_DIR="$_target" CARGO_INCREMENTAL=0
-  [ ! -f Cargo.toml ] || [ -e target ] || ln -sfn "$_target" target
+  if [ -n "$_usual" ] && [ "$_target" != "$_usual" ]; then
+    mkdir -p "${_usual%/*}" && ln -sfn "$_target" "$_usual" || exit
+  fi
   trap quorate_leave_target EXIT
 }
 
 # `quorate_leave_target` removes the links. What a build script writes among the sources may be removed before the next
 # step, so the build script then has to run again.
 quorate_leave_target() {
-  [ ! -L target ] || rm target
+  [ ! -L "$_usual" ] || rm "$_usual"
   [ -z "$_link" ] || rm "$_link"
-  _written=$(find "$_work/project" -name .git -prune -o -type f -newer "$_work/cargo-target" ! -name Cargo.lock -print)
+  _written=$(find "$(cd "$_work/project" && pwd -P)" \( -name .git -o -path "$_target" \) -prune -o \
+    -type f -newer "$_work/cargo-target" ! -name Cargo.lock -print)
   [ -z "$_written" ] || [ -z "$(find "$_work/project" -name build.rs)" ] || rm "$_work/cargo-target"
 }
 

@@ -30,8 +30,8 @@ const UPDATING: Readonly<Record<string, RegExp>> = {
 export function cargoPrelude({ folder, command }: Pick<FrameworkRequest, 'folder' | 'command'>): string {
   const key = hash('sha256', folder).slice(0, 16);
   const minutes = LIMITS.testDependenciesTtlMs / 60_000;
-  const named = lastFlagValue(command, /^--target-dir$/) ?? '';
-  return [FIND_RUST, FUNCTIONS, `quorate_prepare_target ${key} ${minutes} ${quote(named)}`].join('\n');
+  const paths = [/^--target-dir$/, /^--manifest-path$/].map((flag) => quote(lastFlagValue(command, flag) ?? ''));
+  return [FIND_RUST, FUNCTIONS, `quorate_prepare_target ${key} ${minutes} ${paths.join(' ')}`].join('\n');
 }
 
 /** Returns whether the command may write snapshots or other expected results, which must then be returned. */
