@@ -296,6 +296,21 @@ describe('jest', needs('jest'), () => {
     const failing = { ...passing, 'b.test.js': `it('b', () => { throw new Error(); });` };
     await expectAsAlone(failing, 'jest || jest --onlyFailures', ['--retries', '0', ...flags]);
   });
+
+  test('does not pass if a function adds the flag that repeats its failures', async () => {
+    const failing = { ...passing, 'b.test.js': `it('b', () => { throw new Error(); });` };
+    const scriptWith = (flag: string) =>
+      `unit() { jest --passWithNoTests "$@"; }\n{ unit || unit ${flag}; } && echo deployed >>${LOG}`;
+    const flags = ['--retries', '0', '--workers', '2'];
+    await expectAsAlone(failing, scriptWith('--onlyFailures'), flags);
+    const { path } = await projectFolder({ ...failing, run: scriptWith('-f') });
+    const shared = await projectFolder({ log: '' });
+    const args = ['test', '-C', path, '--local', '--no-history', ...flags, '--', 'sh', 'run'];
+    const { code, stderr } = await startHere(args, { PATH: process.env['PATH']!, SHARED: shared.path }).ended;
+    expect(stderr).toContain('would not find the failures of tests that were divided');
+    expect(readFileSync(join(shared.path, 'log'), 'utf8')).toBe('');
+    expect(code).toBe(4);
+  });
 });
 
 describe.for([

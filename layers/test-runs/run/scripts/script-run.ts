@@ -50,6 +50,7 @@ type AttemptEnd = 'passed' | 'failedByTests' | 'failedItself' | 'stopped';
 const NO_FRAMEWORK = 'it has started no known framework; --framework or --list can divide it';
 /** How long a stopped script may clean up. The run waits only `GRACE_MS` for a worker. */
 const TEARDOWN_MS = 4000;
+const REPEATS_FAILURES = /\bjest\b.* (?:-f|--only-?failures)(?: |$)/i;
 const NEEDS_ONE_WORKER =
   'the script has failed after its tests; if it needs what they leave in a server or outside the project, add --workers 1';
 const FAILED_LAST_RUN =
@@ -309,6 +310,7 @@ export class ScriptRun implements AsyncDisposable {
   async #decide(start: FrameworkStart, signal: AbortSignal): Promise<Decision> {
     const { script } = this.#options;
     this.#expectSameOrder(start);
+    this.#expectKnownFailures(start);
     const folder = this.#folderOf(start);
     const text = this.#textOf(start);
     return await this.#unlessRefused(start, signal, async () => {
@@ -349,6 +351,14 @@ export class ScriptRun implements AsyncDisposable {
       const cause = `the workers start ${this.#nameOf(start)} with the values of ${name} in different orders`;
       throw new Rejection('invalidRequest', `${cause}, so its results are mixed; fix the order, or add --workers 1`);
     }
+  }
+
+  /** @throws Rejection if jest is to repeat failures that other workers may have had */
+  #expectKnownFailures(start: FrameworkStart): void {
+    if (!REPEATS_FAILURES.test(start.command.join(' '))) return;
+    if (this.divided.every(({ isInPlace, scheduler }) => isInPlace || scheduler?.conclusion() === 'passed')) return;
+    const cause = `${this.#nameOf(start)} would not find the failures of tests that were divided`;
+    throw new Rejection('invalidRequest', `${cause}; add --workers 1`);
   }
 
   /** @throws NotDivided if the tests must run in the very process that the script has started */

@@ -12,7 +12,8 @@ import { reachableCode, scriptsOfPackage, shapeOf } from './script-steps.ts';
 import { textOfFiles, wholeCommand } from './whole-command.ts';
 
 const ENVIRONMENTS = ['venv', '.venv', 'env'];
-const ONLY_FAILURES = /\bjest\b[^;&|\n]* (?:-f|--only-?failures)\b/i;
+/** Matches jest's flag after its name, or among the arguments that a package manager passes on. */
+const ONLY_FAILURES = /(?:\bjest\b| --(?= ))[^;&|\n]* (?:-f|--only-?failures)\b|--onlyFailures/i;
 
 /** Returns the framework for a command that runs unchanged, while the frameworks that it starts are divided. */
 export function scriptFramework(request: FrameworkRequest, detect: Script['detect']): Framework {
@@ -34,7 +35,13 @@ export function scriptFramework(request: FrameworkRequest, detect: Script['detec
       const withRSpec = { ...step, files: { ...step.files, ...observingRSpec(id) } };
       return observesRuby ? observingRuby(withRSpec) : withRSpec;
     },
-    script: { id, detect, hasOtherSteps, lastStart, rereadsFailures: ONLY_FAILURES.test(text) },
+    script: {
+      id,
+      detect,
+      hasOtherSteps,
+      lastStart,
+      rereadsFailures: text.includes('jest') && ONLY_FAILURES.test(text),
+    },
     // Workers get a virtual environment only if the command uses it.
     installed: ENVIRONMENTS.filter((name) => words.includes(name) && isVirtualEnvironment(join(folder, name))),
     launchers: named.length > 0 ? named : findLaunchersOfProject(folder),
