@@ -68,8 +68,8 @@ const SPARE_RETRIES = 100;
 /** A worker in which this many tasks have failed may be broken, as when its database is down. */
 const SUSPECT_FAILURES = 3;
 
-/** The reasons against giving a retry to a worker. The higher the number, the stronger the reason. */
-const DOUBTS = { none: 0, failedOnMachine: 1, suspectWorker: 2, failedInWorker: 3 } as const;
+/** The reasons against giving a retry to a worker. Each outweighs all those before it. */
+const DOUBTS = { suspectWorker: 1, failedOnMachine: 2, failedInWorker: 4 } as const;
 
 /** Tracks which tests of a pool still have to run, and how often. */
 export class PoolQueue {
@@ -157,7 +157,7 @@ export class PoolQueue {
         return !awaitsWorker && joined.every(({ id }) => uncompletedOn.includes(id));
       if (uncompletedOn.length > 0 || failedOn.size === 0) return true;
       const doubt = this.#doubtAbout(worker, task);
-      if (awaitsWorker && doubt >= DOUBTS.suspectWorker) return false;
+      if (awaitsWorker && doubt >= DOUBTS.failedInWorker) return false;
       return joined.every((other) => this.#doubtAbout(other, task) >= doubt);
     };
     const part = this.#parts.findLastIndex(({ tasks }) => tasks.some(fits));
@@ -337,11 +337,14 @@ export class PoolQueue {
     });
   }
 
-  /** Returns one of `DOUBTS` for the retry of a task in a worker. */
+  /** Returns the sum of the `DOUBTS` about the retry of a task in a worker. */
   #doubtAbout({ id, machine }: WorkerPlace, { failedIn, failedOn }: Task): number {
-    if (failedIn.has(id)) return DOUBTS.failedInWorker;
-    if ((this.#failures.get(id) ?? 0) >= SUSPECT_FAILURES) return DOUBTS.suspectWorker;
-    return failedOn.has(machine) ? DOUBTS.failedOnMachine : DOUBTS.none;
+    const isSuspect = (this.#failures.get(id) ?? 0) >= SUSPECT_FAILURES;
+    return (
+      (isSuspect ? DOUBTS.suspectWorker : 0) +
+      (failedOn.has(machine) ? DOUBTS.failedOnMachine : 0) +
+      (failedIn.has(id) ? DOUBTS.failedInWorker : 0)
+    );
   }
 
   /** Keeps the results of the steps that have passed after the last failure of a unit, so that a retry leaves them out. */

@@ -309,6 +309,18 @@ describe('a test that fails', () => {
     expect(scheduler.conclusion()).toBe('passed');
   });
 
+  it('is retried on another machine, although other tests have failed there', () => {
+    const scheduler = new Scheduler({ tests: testsOf('abcd'), retries: 1, batching: fixedSize({ size: 3 }) });
+    const [other, first, second] = Array.from('baa', (machine, at) => ({ id: `${at}`, machine, pool: '' }));
+    for (const worker of [other!, first!, second!]) scheduler.join(worker);
+    const batches = [scheduler.next(other!, 0)!, scheduler.next(first!, 0)!];
+    scheduler.finish(batches[0]!, exited('abc', 'abc'), 1);
+    scheduler.finish(scheduler.next(second!, 1)!, exited('abc'), 2);
+    scheduler.finish(batches[1]!, exited('d', 'd'), 2);
+    expect(scheduler.next(second!, 2)).toBeNull();
+    expect(scheduler.next(other!, 2)?.tests).toMatchObject([{ id: 'd' }]);
+  });
+
   it('waits for a worker that is still starting, but not for ever', () => {
     const scheduler = new Scheduler({ tests: testsOf('a') });
     const first = { id: '1', machine: '1', pool: '' };
