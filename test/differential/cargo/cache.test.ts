@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { utimesSync } from 'node:fs';
+import { globSync, utimesSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -57,5 +57,17 @@ describe('with Cargo', needs('cargo'), () => {
     const flags = ['-C', project.path, '--local', '--no-history', '--retries', '0'];
     const { code, stdout, stderr } = await startHere(['test', ...flags, '--', ...command], env).ended;
     expect(code, stdout + stderr).toBe(0);
+    expect(globSync('.quorate-test/attachments/**/debug', { cwd: project.path })).toEqual([]);
+  });
+
+  it('does not retry with the tests that were uploaded', { timeout: 300_000 }, async () => {
+    const project = await projectFolder({ run: 'cargo test', 'Cargo.toml': manifest('app') });
+    project.write({ 'src/main.rs': 'fn main() {} #[test] fn works() {}' });
+    execFileSync('cargo', ['test', '--quiet'], { cwd: project.path });
+    project.write({ 'src/main.rs': 'fn main() {} #[test] fn works() { panic!() }' });
+    utimesSync(join(project.path, 'src/main.rs'), 1e9, 1e9);
+    const env = { PATH: process.env['PATH']!, HOME: homedir(), XDG_CACHE_HOME: (await projectFolder({})).path };
+    const args = ['test', '-C', project.path, '--local', '--no-history', '--workers', '1', '--', 'sh', 'run'];
+    expect((await startHere(args, env).ended).code).toBe(1);
   });
 });

@@ -11,9 +11,19 @@ quorate_prepare_target() {
   fi
   quorate_find_usual_target "$3" "$4"
   _link=
-  # Tests may start the programs in a folder that was uploaded or prepared, so Cargo must replace them there.
-  if [ -d "$_usual" ] && [ ! -L "$_usual" ]; then _target=$_usual; else quorate_choose_target "$1" "$2"; fi
+  _original=$_work/cargo-original$_usual
+  _copy=$_work/cargo-copy$_usual
+  quorate_set_usual_target_aside
+  if [ -n "$_usual" ] && [ -d "$_copy" ]; then _target=$_copy; else quorate_choose_target "$1" "$2"; fi
   quorate_use_target
+}
+
+# `quorate_set_usual_target_aside` moves a target folder that was uploaded or prepared out of the project for this step.
+# Cargo builds in a copy of it, so tests find both its other files and the current programs.
+quorate_set_usual_target_aside() {
+  [ -d "$_usual" ] && [ ! -L "$_usual" ] || return 0
+  rm -rf "$_original" && mkdir -p "${_original%/*}" "${_copy%/*}" && mv "$_usual" "$_original" || exit
+  [ -d "$_copy" ] || { rm -rf "$_copy.part" && cp -RPp "$_original" "$_copy.part" && mv "$_copy.part" "$_copy"; } || exit
 }
 
 # `quorate_find_usual_target NAMED MANIFEST` sets `$_usual` to the folder in which Cargo would build, if the project has it.
@@ -102,25 +112,23 @@ quorate_remove_own_output() {
 # The usual folder becomes a link, because tests may write to it, or start programs in it.
 quorate_use_target() {
   if [ "$(cat "$_work/cargo-target" 2>/dev/null)" != "$_target" ]; then
-    [ "$_target" = "$_usual" ] || quorate_remove_own_output
+    [ "$_target" = "$_copy" ] || quorate_remove_own_output
     mkdir -p "$_target" || exit
     TZ=UTC find "$_target" -type f -exec touch -t 197001010000 {} + || exit
     printf %s "$_target" >"$_work/cargo-target"
   fi
   export CARGO_TARGET_DIR="$_target" CARGO_BUILD_BUILD_DIR="$_target" CARGO_INCREMENTAL=0
-  if [ -n "$_usual" ] && [ "$_target" != "$_usual" ]; then
-    mkdir -p "${_usual%/*}" && ln -sfn "$_target" "$_usual" || exit
-  fi
+  [ -z "$_usual" ] || { mkdir -p "${_usual%/*}" && ln -sfn "$_target" "$_usual"; } || exit
   trap quorate_leave_target EXIT
 }
 
-# `quorate_leave_target` removes the links. What a build script writes among the sources may be removed before the next
-# step, so the build script then has to run again.
+# `quorate_leave_target` removes the links, and puts the original folder back. What a build script writes among the
+# sources may be removed before the next step, so the build script then has to run again.
 quorate_leave_target() {
   [ ! -L "$_usual" ] || rm "$_usual"
+  [ -z "$_usual" ] || [ ! -d "$_original" ] || [ -e "$_usual" ] || mv "$_original" "$_usual"
   [ -z "$_link" ] || rm "$_link"
-  _written=$(find "$(cd "$_work/project" && pwd -P)" \( -name .git -o -path "$_target" \) -prune -o \
-    -type f -newer "$_work/cargo-target" ! -name Cargo.lock -print)
+  _written=$(find "$_work/project" -name .git -prune -o -type f -newer "$_work/cargo-target" ! -name Cargo.lock -print)
   [ -z "$_written" ] || [ -z "$(find "$_work/project" -name build.rs)" ] || rm "$_work/cargo-target"
 }
 
