@@ -12,8 +12,8 @@ import { reachableCode, scriptsOfPackage, shapeOf } from './script-steps.ts';
 import { textOfFiles, wholeCommand } from './whole-command.ts';
 
 const ENVIRONMENTS = ['venv', '.venv', 'env'];
-/** Matches jest's flag after its name, or among the arguments that a package manager passes on. */
-const ONLY_FAILURES = /(?:\bjest\b| --(?= ))[^;&|\n]* (?:-f|--only-?failures)\b|--onlyFailures/i;
+/** Matches jest's flag after its name. Only the long one is recognized elsewhere, as in `npm test -- --onlyFailures`. */
+const ONLY_FAILURES = /\bjest\b[^;&|\n]* -f\b|--only-?failures\b/i;
 
 /** Returns the framework for a command that runs unchanged, while the frameworks that it starts are divided. */
 export function scriptFramework(request: FrameworkRequest, detect: Script['detect']): Framework {
