@@ -91,9 +91,10 @@ export function refuseUnverifiedRetry(state: ClusterState, job: Job): Refusal | 
     : null;
 }
 
-/** Returns a spec without the parts that `limitToTrust` may add or remove for a job with this trust. */
-export function withoutPartsOfTrust(spec: JobSpec, trust: RefTrust | undefined): JobSpec {
-  const open = withoutProtection(spec);
+/** Returns a spec without the parts that `limitToTrust` may add or remove for this job. */
+export function withoutPartsOfTrust(state: ClusterState, job: TrustedSpec, spec: JobSpec): JobSpec {
+  const { trust } = job;
+  const open = mayUseProtection(state, job) ? spec : withoutProtection(spec);
   if (trust === undefined) return open;
   const constraints = (spec.constraints ?? []).filter((text) => parseConstraint(text).label !== POOL_LABEL);
   return { ...(trust === 'fork' ? withoutSharedState(open) : open), constraints };

@@ -11,7 +11,13 @@ import { LOCAL_CHANGES_LABEL } from '../../../../src/jobs/ref-trust.ts';
 import type { JobSpec } from '../../../../src/jobs/spec.ts';
 import { withDefaultProject } from '../../../../src/projects/project-names.ts';
 import { type LoadOf, placeOne } from '../../../../src/scheduling/index.ts';
-import { type Command, type CommandResult, type Idempotency, identify } from '../../../../src/state/index.ts';
+import {
+  type ClusterState,
+  type Command,
+  type CommandResult,
+  type Idempotency,
+  identify,
+} from '../../../../src/state/index.ts';
 import {
   type BatchKey,
   idempotencyKey,
@@ -196,7 +202,7 @@ export class Submitter {
     }
     // If the job has another id than planned, the ids that it depends on differ as well, so the specs cannot be
     // compared.
-    if (result.id !== item.id || isSameSubmission(job, item.spec)) return result;
+    if (result.id !== item.id || isSameSubmission(this.#member.replica.state, job, item.spec)) return result;
     const message = `line ${item.batch.line} differs from the earlier batch with the same key`;
     return { ok: false, code: 'idempotencyConflict', message, field };
   }
@@ -235,7 +241,7 @@ function toSubmitResult(result: CommandResult, { id }: NewJob): SubmitResult {
  * token that is limited to projects also the project, the priority and the pools. A child may get the labels of its
  * parent's ref, the limits of that ref's trust, and the digests of its images.
  */
-function isSameSubmission(job: Job, sent: JobSpec): boolean {
+function isSameSubmission(state: ClusterState, job: Job, sent: JobSpec): boolean {
   const { limits } = job;
   const { isolation, network, project, priority, ...stored } = withoutPoolConstraint(job);
   const isLimited = limits !== undefined;
@@ -248,11 +254,11 @@ function isSameSubmission(job: Job, sent: JobSpec): boolean {
   const asSent = withoutPoolConstraint({ ...job, spec: sent });
   const images = imagesOf(stored);
   const hasImages = imagesOf(sent).every((name, at) => images[at] === name || images[at]?.startsWith(`${name}@`));
-  return hasImages && isDeepStrictEqual(withoutInherited({ ...stored, ...chosen }, job), withoutInherited(asSent, job));
+  const comparable = (spec: JobSpec): JobSpec => withoutInherited(withoutPartsOfTrust(state, job, spec));
+  return hasImages && isDeepStrictEqual(comparable({ ...stored, ...chosen }), comparable(asSent));
 }
 
-function withoutInherited(whole: JobSpec, { trust }: Job): JobSpec {
-  const { labels = {}, ...spec } = withoutPartsOfTrust(whole, trust);
+function withoutInherited({ labels = {}, ...spec }: JobSpec): JobSpec {
   const { [PROTECTED_LABEL]: _protected, [LOCAL_CHANGES_LABEL]: _changed, ...own } = labels;
   return { ...withImageNames(spec, () => ''), labels: own };
 }
