@@ -34,7 +34,7 @@ const variable = variableName
       .boolean()
       .optional()
       .describe(
-        'Whether the value is encrypted, never shown, and masked in logs. Default: true if `protected` or `file` is set.',
+        'Whether the value is encrypted and never shown. Its lines of 8 bytes or more are masked in logs. Default: true if `protected` or `file` is set.',
       ),
     protected: z.boolean().default(false).describe('Whether only pipelines of protected refs get the variable.'),
     file: z

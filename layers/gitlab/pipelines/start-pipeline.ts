@@ -65,6 +65,7 @@ interface Created {
 
 interface ChildProblems {
   readonly warnings: ConfigProblem[];
+  /** The errors of the children without which the pipeline cannot pass. */
   readonly errors: InvalidConfig[];
 }
 
@@ -281,8 +282,9 @@ async function* variablesOfJobs(
       yield* variablesOfJobs(request, child, path, problems);
     } catch (error) {
       // A child that cannot be planned is reported when its trigger job starts.
-      if (error instanceof InvalidConfig) problems.errors.push(error);
-      else if (!(error instanceof Rejection)) throw error;
+      if (!(error instanceof Rejection || error instanceof InvalidConfig)) throw error;
+      const isRequired = job.when !== 'manual' && job.when !== 'on_failure' && job.allowFailure !== true;
+      if (error instanceof InvalidConfig && isRequired) problems.errors.push(error);
     }
   }
 }

@@ -57,6 +57,8 @@ export function notePipelineResult(changes: ChangeSet, pipeline: Pipeline): void
   // A pipeline whose status hides its failure is summarized again whenever a user acts on it.
   const known = alerts.get(alertKey({ project, subject }));
   if (hasFailed && status !== 'failed' && known?.hasFailed === true && known.createdAt === createdAt) return;
+  // The record of a later failure does not show whether this pipeline was already reported as stuck.
+  if (status === 'running' && !wasPlayed && known?.hasFailed === true && createdAt < known.createdAt) return;
   // A pipeline that has not run its deployment cannot make up for one that has failed.
   const passedJobs = pipeline.counts.success ?? 0;
   const hasRunMore = known?.createdAt === createdAt && passedJobs > (known.passedJobs ?? 0);

@@ -731,7 +731,7 @@ export interface LayerEndpoints {
             /** The environments whose jobs get the variable, such as `review/*`. */
             readonly scope?: string | undefined;
             readonly value: string;
-            /** Whether the value is encrypted, never shown, and masked in logs. Default: true if `protected` or `file` is set. */
+            /** Whether the value is encrypted and never shown. Its lines of 8 bytes or more are masked in logs. Default: true if `protected` or `file` is set. */
             readonly private?: boolean | undefined;
             /** Whether only pipelines of protected refs get the variable. */
             readonly protected?: boolean | undefined;

@@ -98,26 +98,40 @@ export async function interrupt(run: StoredRun): Promise<boolean> {
       await stopPipeline(run.client, run.group.id);
       return true;
     case 'interruptible': {
+      const spared = new Set(exempt.map(({ path }) => hashJobPath(path)));
       // Pipelines from a working copy keep the behaviour of earlier versions, in which their later jobs start.
-      if (run.record.event !== undefined)
+      if (run.record.event === undefined || state.status !== 'running') return await cancelInterruptible(run, spared);
+      try {
         await submitPlaceholders(
           run,
           jobs.filter((job) => !exempt.includes(job)),
         );
-      const spared = new Set(exempt.map(({ path }) => hashJobPath(path)));
-      // A trigger job keeps its resource group while its child runs, because that may have jobs that go on.
-      const interruptible = allJobs(run.state()).flatMap((job) => {
-        const { planned, view, child, path } = job;
-        const isNeeded = holdsGroupForRunningChild(job) || spared.has(hashJobPath(path));
-        if (!planned.interruptible || view === null || isFinalView(view) || isNeeded) return [];
-        // A waiting trigger job may get its machine meanwhile. It then begins its child, and must go on too.
-        return { id: view.id, mode: holdsResourceGroup(planned) && child === null ? 'queued' : 'any' } as const;
-      });
-      let hasCancelled = false;
-      for (const { id, mode } of interruptible) if (await run.cancelJob(id, mode)) hasCancelled = true;
-      return hasCancelled;
+      } catch (error) {
+        // The project may have no room for placeholders, and those that it has taken must not stay.
+        await cancelInterruptible(run, spared);
+        throw error;
+      }
+      return await cancelInterruptible(run, spared);
     }
   }
+}
+
+/**
+ * Cancels the interruptible jobs that are submitted, and returns whether there were any.
+ * @param spared the `hashJobPath` of the jobs that go on
+ */
+async function cancelInterruptible(run: StoredRun, spared: ReadonlySet<string>): Promise<boolean> {
+  let hasCancelled = false;
+  for (const job of allJobs(run.state())) {
+    const { planned, view, child, path } = job;
+    // A trigger job keeps its resource group while its child runs, because that may have jobs that go on.
+    const isNeeded = holdsGroupForRunningChild(job) || spared.has(hashJobPath(path));
+    if (!planned.interruptible || view === null || isFinalView(view) || isNeeded) continue;
+    // A waiting trigger job may get its machine meanwhile. It then begins its child, and must go on too.
+    const mode = holdsResourceGroup(planned) && child === null ? 'queued' : 'any';
+    if (await run.cancelJob(view.id, mode)) hasCancelled = true;
+  }
+  return hasCancelled;
 }
 
 /** Submits a waiting placeholder for each interruptible job that is still to come, so that it can be cancelled too. */
