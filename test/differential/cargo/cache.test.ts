@@ -60,6 +60,24 @@ describe('with Cargo', needs('cargo'), () => {
     expect(globSync('.quorate-test/attachments/**/debug', { cwd: project.path })).toEqual([]);
   });
 
+  it.each([
+    ['cargo test && true', false],
+    ['cargo test >log', false],
+    ['cargo test && true', true],
+  ])('takes over no paths of another copy in `%s` (outside: %s)', { timeout: 300_000 }, async (run, isOutside) => {
+    const project = await projectFolder({ ...WITH_PATHS, run });
+    const cache = (await projectFolder({})).path;
+    const target = isOutside && { CARGO_TARGET_DIR: join(cache, 'target') };
+    const runAlone = () =>
+      execFileSync('cargo', ['test', '-q'], { cwd: project.path, env: { ...process.env, ...target } });
+    runAlone();
+    const env = { PATH: process.env['PATH']!, HOME: homedir(), XDG_CACHE_HOME: cache, ...target };
+    const args = ['test', '-C', project.path, '--local', '--no-history', '--retries', '0', '--', 'sh', 'run'];
+    const { code, stdout, stderr } = await startHere(args, env).ended;
+    expect(code, stdout + stderr).toBe(0);
+    runAlone();
+  });
+
   it('does not retry with the tests that were uploaded', { timeout: 300_000 }, async () => {
     const project = await projectFolder({ run: 'cargo test', 'Cargo.toml': manifest('app') });
     project.write({ 'src/main.rs': 'fn main() {} #[test] fn works() {}' });

@@ -6,6 +6,7 @@ import { commandText, findProgram, shellWords } from '../common/invocation.ts';
 import { expectingOwnBuilds } from '../cpp/ctest.ts';
 import { observingRSpec } from '../ruby/rspec.ts';
 import { findLaunchers, findLaunchersOfProject } from './find-launchers.ts';
+import { BEFORE_CARGO } from '../rust/cargo.ts';
 import { MAKEFILES } from './makefile.ts';
 import { mayObserveRuby, observingRuby } from './observe-ruby.ts';
 import { reachableCode, scriptsOfPackage, shapeOf } from './script-steps.ts';
@@ -27,10 +28,12 @@ export function scriptFramework(request: FrameworkRequest, detect: Script['detec
   const text = `${source}\n${code}`;
   const whole = wholeCommand({ id, script: shellWords(command), source, code, folder }, null);
   const observesRuby = mayObserveRuby(folder, text);
+  const mayUseCargo = /\bcargo\b/i.test(text) || existsSync(join(folder, 'Cargo.toml'));
   const framework: Framework = {
     ...whole,
     run(tests) {
-      const step = whole.run(tests);
+      const own = whole.run(tests);
+      const step = mayUseCargo ? { ...own, script: `${BEFORE_CARGO}\n${own.script}` } : own;
       // shim.sh loads this observer into an RSpec that runs by itself.
       const withRSpec = { ...step, files: { ...step.files, ...observingRSpec(id) } };
       return observesRuby ? observingRuby(withRSpec) : withRSpec;
