@@ -163,6 +163,30 @@ describe('the deployments of a connected repository', { ...needs('gitea', 'sandb
     expect(await repo.logOf(older)).not.toContain('deployed');
   });
 
+  it.each([
+    ['conservative', 'conservative'],
+    ['none', 'conservative'],
+    ['interruptible', 'conservative'],
+    ['conservative', 'interruptible'],
+  ])('never starts in the child of a superseded commit (parent: %s, child: %s)', async (ofParent, ofChild) => {
+    const repo = await connectNew(cluster(), gitea, `${ofParent}-${ofChild}`, {
+      workflow: { auto_cancel: { on_new_commit: ofParent } },
+      lint: { stage: 'build', script: 'true' },
+      app: { trigger: { include: 'child.yml', strategy: 'depend' } },
+    });
+    const child = {
+      workflow: { auto_cancel: { on_new_commit: ofChild } },
+      scan: { script: 'test ! -e slow || sleep 600', allow_failure: true, interruptible: true },
+      deploy: { stage: 'deploy', script: 'echo deployed', interruptible: ofChild === 'interruptible' },
+    };
+    const older = repo.push('release', { slow: '', 'child.yml': JSON.stringify(child) });
+    await repo.submittedJob(older, 'app > scan');
+    repo.copy.git('rm', 'slow');
+    expect(await repo.verdictOf(repo.push('release', { reverted: '' }))).toBe('success');
+    expect(await repo.verdictOf(older)).toBe('error');
+    expect(await repo.logOf(older)).not.toContain('deployed');
+  });
+
   it('cancels the delayed deployment of an older commit, which would follow that of a newer one', async () => {
     const rules = [{ exists: ['slow'], when: 'delayed', start_in: '1 hour' }, { when: 'on_success' }];
     const deploy = { script: 'true', environment: 'production', resource_group: 'live', rules };

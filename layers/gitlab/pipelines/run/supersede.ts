@@ -5,7 +5,14 @@ import type { QuorateClient } from '../../../../src/client/client.ts';
 import { isClientError } from '../../../../src/client/http/client-error.ts';
 import { failureSpec, holdsGroupForRunningChild, holdsResourceGroup } from './job-spec.ts';
 import type { PipelineListener } from './pipeline-event.ts';
-import { allJobs, allPipelines, hashJobPath, hasStarted, type PipelineJobState } from './pipeline-state.ts';
+import {
+  allJobs,
+  allPipelines,
+  hashJobPath,
+  hasStarted,
+  type PipelineJobState,
+  type PipelineState,
+} from './pipeline-state.ts';
 import { PIPELINE_LABELS } from './record.ts';
 import { hasEnded } from './status.ts';
 import { stopPipeline } from './stop-pipeline.ts';
@@ -84,63 +91,69 @@ function reasonOf(error: unknown): string {
 export async function interrupt(run: StoredRun): Promise<boolean> {
   const state = run.state();
   const jobs = allJobs(state);
+  const { onNewCommit } = run.record.plan;
   // The jobs of an unfinished child that forbids superseding. They also keep the parent from being cancelled as a whole.
   const exempt = allPipelines(state)
     .filter(({ plan, status }) => plan.onNewCommit === 'none' && !hasEnded(status))
     .flatMap(allJobs);
-  switch (run.record.plan.onNewCommit) {
+  if (onNewCommit === 'conservative' && exempt.length === 0 && !jobs.some(preventsCancellation)) {
+    await stopPipeline(run.client, run.group.id);
+    return true;
+  }
+  if (run.record.event !== undefined) return await cancelJobs(run, allPipelines(state).flatMap(supersededJobsOf));
+  // A run from a working copy keeps the rule of earlier versions: its root decides, and its later jobs start.
+  const interruptible = jobs.filter((job) => job.planned.interruptible && !exempt.includes(job));
+  return onNewCommit === 'interruptible' && (await cancelSubmitted(run, interruptible));
+}
+
+function preventsCancellation({ planned, view }: PipelineJobState): boolean {
+  return planned.kind === 'script' && !planned.interruptible && hasStarted(view);
+}
+
+/** Returns the jobs that GitLab cancels in one pipeline. It judges each child by its own setting and jobs. */
+function supersededJobsOf({ plan, status, jobs }: PipelineState): readonly PipelineJobState[] {
+  if (status !== 'running') return [];
+  switch (plan.onNewCommit) {
     case 'none':
-      return false;
+      return [];
     case 'conservative':
-      if (jobs.some(({ planned, view }) => planned.kind === 'script' && !planned.interruptible && hasStarted(view)))
-        return false;
-      if (exempt.length > 0) return false;
-      await stopPipeline(run.client, run.group.id);
-      return true;
-    case 'interruptible': {
-      const spared = new Set(exempt.map(({ path }) => hashJobPath(path)));
-      // Pipelines from a working copy keep the behaviour of earlier versions, in which their later jobs start.
-      if (run.record.event === undefined || state.status !== 'running') return await cancelInterruptible(run, spared);
-      try {
-        await submitPlaceholders(
-          run,
-          jobs.filter((job) => !exempt.includes(job)),
-        );
-      } catch (error) {
-        // The project may have no room for placeholders, and those that it has taken must not stay.
-        await cancelInterruptible(run, spared);
-        throw error;
-      }
-      return await cancelInterruptible(run, spared);
-    }
+      return jobs.some(preventsCancellation) ? [] : jobs;
+    case 'interruptible':
+      return jobs.filter(({ planned }) => planned.interruptible);
   }
 }
 
 /**
- * Cancels the interruptible jobs that are submitted, and returns whether there were any.
- * @param spared the `hashJobPath` of the jobs that go on
+ * Cancels jobs, and returns whether there were any. Those that are still to come get a waiting placeholder first, because
+ * cancelling one job can make the next one due.
  */
-async function cancelInterruptible(run: StoredRun, spared: ReadonlySet<string>): Promise<boolean> {
+async function cancelJobs(run: StoredRun, jobs: readonly PipelineJobState[]): Promise<boolean> {
+  const notBefore = new Date(Date.now() + PLACEHOLDER_DELAY_MS).toISOString();
+  try {
+    for (const job of jobs.filter(({ status }) => status === 'blocked' || status === 'ready')) {
+      const start = { run: run.record, job: job.planned, path: job.path };
+      await run.submit(job, { ...failureSpec(start, 'ERROR: a newer commit has superseded the job'), notBefore });
+    }
+  } catch (error) {
+    // The project may have no room for placeholders, and those that it has taken must not stay.
+    await cancelSubmitted(run, jobs);
+    throw error;
+  }
+  return await cancelSubmitted(run, jobs);
+}
+
+/** Cancels those of the jobs that are submitted by now, and returns whether there were any. */
+async function cancelSubmitted(run: StoredRun, jobs: readonly PipelineJobState[]): Promise<boolean> {
+  const wanted = new Set(jobs.map(({ path }) => hashJobPath(path)));
   let hasCancelled = false;
   for (const job of allJobs(run.state())) {
     const { planned, view, child, path } = job;
+    if (!wanted.has(hashJobPath(path)) || view === null || isFinalView(view)) continue;
     // A trigger job keeps its resource group while its child runs, because that may have jobs that go on.
-    const isNeeded = holdsGroupForRunningChild(job) || spared.has(hashJobPath(path));
-    if (!planned.interruptible || view === null || isFinalView(view) || isNeeded) continue;
+    if (holdsGroupForRunningChild(job)) continue;
     // A waiting trigger job may get its machine meanwhile. It then begins its child, and must go on too.
     const mode = holdsResourceGroup(planned) && child === null ? 'queued' : 'any';
     if (await run.cancelJob(view.id, mode)) hasCancelled = true;
   }
   return hasCancelled;
-}
-
-/** Submits a waiting placeholder for each interruptible job that is still to come, so that it can be cancelled too. */
-async function submitPlaceholders(run: StoredRun, jobs: readonly PipelineJobState[]): Promise<void> {
-  const notBefore = new Date(Date.now() + PLACEHOLDER_DELAY_MS).toISOString();
-  for (const job of jobs) {
-    const { planned, path, status } = job;
-    if (!planned.interruptible || (status !== 'blocked' && status !== 'ready')) continue;
-    const spec = failureSpec({ run: run.record, job: planned, path }, 'ERROR: a newer commit has superseded the job');
-    await run.submit(job, { ...spec, notBefore });
-  }
 }
