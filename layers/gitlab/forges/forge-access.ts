@@ -68,9 +68,14 @@ export class ForgeAccess {
     const problem = failure && shorten(describeFailure(failure));
     const repository = replica.state.of(GitlabTables).repositories.get(id);
     if (repository === undefined || repository.problems[activity] === problem) return;
-    const ofToken = failure?.status === 401 && ({ refusesToken: true } as const);
+    const ofToken = failure !== null && refusesToken(activity, failure) && ({ refusesToken: true } as const);
     await replica.propose(SYSTEM, [{ kind: 'noteRepositoryProblem', id, activity, problem, ...ofToken }]);
   }
+}
+
+/** A pause shows that only a limit was reached, and a status may be refused because its commit is gone. */
+function refusesToken(activity: ForgeActivity, { status, pauseMs }: OutsideFailure): boolean {
+  return pauseMs === 0 && (status === 401 || status === 403 || (status === 404 && activity === 'reading'));
 }
 
 export function describeFailure({ message, status }: OutsideFailure): string {
