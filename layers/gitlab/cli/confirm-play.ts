@@ -1,5 +1,5 @@
 import { UsageError } from '../../../node/client/usage-error.ts';
-import type { PipelineJobState } from '../pipelines/run/pipeline-state.ts';
+import { allJobs, type PipelineJobState } from '../pipelines/run/pipeline-state.ts';
 import type { StoredRun } from '../pipelines/run/stored-run.ts';
 import { describeOutdated } from '../../../src/api/wording/describe-repository-event.ts';
 import { type ActionContext, plain, askUser, canAsk } from '../../../node/cli/index.ts';
@@ -25,11 +25,16 @@ export async function confirmPlay(
 /** Warns if the jobs deploy a commit that is no longer the latest of its ref. */
 export async function warnIfOutdated(
   context: ActionContext,
-  { client, group }: StoredRun,
+  run: StoredRun,
   jobs: readonly PipelineJobState[],
 ): Promise<void> {
+  const { client, group } = run;
+  // A job that deploys nothing may be the gate before a deployment.
+  const following = allJobs(run.state()).filter(({ status }) => status === 'blocked');
   // The child of a trigger job is not known before it runs, and may deploy.
-  if (!jobs.some(({ planned }) => planned.environment?.action === 'start' || planned.kind === 'trigger')) return;
+  const mayDeploy = ({ planned }: PipelineJobState): boolean =>
+    planned.environment?.action === 'start' || planned.kind === 'trigger';
+  if (![...jobs, ...following].some(mayDeploy)) return;
   // The warning is only advice, and older nodes cannot give it.
   const { outdatedBy } = await client.pipelines.jobs(group.id, { limit: 1 }).catch(() => ({ outdatedBy: undefined }));
   if (outdatedBy !== undefined)

@@ -217,7 +217,7 @@ async function runPlanned(
     // With --detach, scripts read standard output as the id of a pipeline, so the text goes into a note.
     return options.detach ? { value: result.value, note: plain(`no pipeline: ${planned.reason}`) } : result;
   }
-  if (project.localChanges !== null && project.checkout.commit !== null)
+  if (project.localChanges !== null && (await project.checkout.snapshot()) !== null)
     await context.print({ note: `quorate: this run has local changes: ${project.localChanges}` });
   const client = connect(context, options);
   const { awaitedBy: job } = options.detach ? {} : await awaitedByField(client, context.env);

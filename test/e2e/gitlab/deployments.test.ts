@@ -69,6 +69,20 @@ it('warns before an outdated deployment, never repeats it, and records it', asyn
   expect((await client.jobs.get(items[0]!.job)).spec.retry).toBe('never');
 });
 
+it('warns before the gate of an outdated deployment', async () => {
+  const gate = { script: 'true', when: 'manual', allow_failure: false };
+  const deploy = { stage: 'deploy', script: 'true', environment: 'production' };
+  const { push, quorate, run } = await pushedProject('gated', {
+    build: { stage: 'build', script: 'true' },
+    gate,
+    deploy,
+  });
+  const older = JSON.parse((await run(['--json'])).stdout).pipeline.id as string;
+  push();
+  await run();
+  expect((await quorate(['play', 'gate', older])).stderr).toContain('is outdated');
+});
+
 it('fails on request if no job runs', async () => {
   const { run } = await pushedProject('empty', { deploy: { script: 'true', when: 'manual' } });
   expect((await run()).code).toBe(0);
