@@ -5,7 +5,7 @@ import type { Pipeline } from '../rules/pipelines/pipeline.ts';
 import { GitlabTables } from '../state/tables.ts';
 import type { ForgeContext } from './forge-context.ts';
 
-/** Interrupts the pipelines of one repository when a later push to their ref has started one. */
+/** Interrupts the pipelines of one repository when a later event of their ref has started one. */
 export class Superseder {
   readonly #context: ForgeContext;
   readonly #id: string;
@@ -22,7 +22,7 @@ export class Superseder {
   }
 
   async work(signal: AbortSignal): Promise<void> {
-    const pipelines = this.#newPipelines().toArray();
+    const pipelines = this.#newPipelines();
     for (const pipeline of pipelines.filter(({ id }) => !this.#done.has(id))) {
       for (const earlier of this.#supersededBy(pipeline)) {
         await this.#context
@@ -37,29 +37,37 @@ export class Superseder {
     this.#done = new Set(pipelines.map(({ id }) => id));
   }
 
-  /** Returns the pipelines whose statuses are still being posted, which includes all new ones except manual runs. */
-  #newPipelines(): IteratorObject<Pipeline> {
-    const { repositoryEvents, pipelines } = this.#context.replica.state.of(GitlabTables);
-    return repositoryEvents.by.unreported
+  /** Returns the pipelines whose statuses are still being posted, and the running ones. These include all new ones. */
+  #newPipelines(): readonly Pipeline[] {
+    const { repositories, repositoryEvents, pipelines } = this.#context.replica.state.of(GitlabTables);
+    const unreported = repositoryEvents.by.unreported
       .of(this.#id)
       .from()
-      .map(({ stage }) => (stage.kind === 'started' ? pipelines.get(stage.pipeline) : undefined))
-      .filter((pipeline) => pipeline !== undefined);
+      .flatMap(({ stage }) => (stage.kind === 'started' ? [pipelines.get(stage.pipeline)] : []));
+    // Manual runs have no statuses.
+    const running = pipelines.by.runningForEvents
+      .of(repositories.get(this.#id)?.project ?? '')
+      .from()
+      .filter(({ event = '' }) => repositoryEvents.get(event)?.repository === this.#id);
+    return [...new Set([...unreported, ...running])].filter((pipeline) => pipeline !== undefined);
   }
 
-  /** Returns the earlier pipelines of a ref that still run. One that a user has played or retried since is spared. */
+  /** Returns the earlier pipelines of a ref that have not ended. One that a user has played or retried since is spared. */
   #supersededBy(newer: Pipeline): readonly Pipeline[] {
     const { pipelines, repositoryEvents } = this.#context.replica.state.of(GitlabTables);
-    const push = repositoryEvents.get(newer.event ?? '');
+    const later = repositoryEvents.get(newer.event ?? '');
     // The repository may have been disconnected since the pipeline was listed.
-    if (push === undefined || push.ref === null) return [];
-    const isOfBranch = parseRef(push.ref).kind === 'branch';
+    if (later === undefined || later.ref === null) return [];
+    const replacesSameCommit = isOfForge(later) && parseRef(later.ref).kind !== 'branch';
     const isSuperseded = ({ event = '', commit, sequence = 0, epochIndex = sequence }: Pipeline): boolean => {
       const earlier = repositoryEvents.get(event);
-      if (earlier?.repository !== this.#id || earlier.ref !== push.ref || epochIndex >= push.sequence) return false;
-      // Two pushes of one commit have different changes, and its status needs the jobs of both.
-      return commit !== newer.commit || (isOfForge(earlier) && !isOfBranch);
+      if (earlier?.repository !== this.#id || earlier.ref !== later.ref || epochIndex >= later.sequence) return false;
+      // Two pushes of one commit to a branch have different changes, and its status needs the jobs of both.
+      return commit !== newer.commit || (replacesSameCommit && isOfForge(earlier));
     };
-    return pipelines.by.status.of('running').from().filter(isSuperseded).toArray();
+    const running = pipelines.by.runningForEvents.of(newer.project).from().filter(isSuperseded);
+    // Hundreds of pipelines can wait at a manual job, but earlier events have already examined all except the last.
+    const waiting = pipelines.by.status.of('manual').from().filter(isSuperseded).toArray();
+    return [...running, ...waiting.toSorted((a, b) => (b.sequence ?? 0) - (a.sequence ?? 0)).slice(0, 1)];
   }
 }

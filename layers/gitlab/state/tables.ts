@@ -41,6 +41,8 @@ const PIPELINE_INDEXES = {
   job: { termOf: ({ job }) => job },
   root: { termOf: ({ lineage }) => lineage?.root ?? null },
   problem: { termOf: ({ problem }) => (problem === null ? null : SINGLE_TERM) },
+  /** The running pipelines of connected repositories, by their project. */
+  runningForEvents: { termOf: ({ project, event, status }) => (event && status === 'running' ? project : null) },
   /** The pipelines that do not run, in the order in which they give way. */
   leaving: { termOf: holderIfStopped, compare: comparePipelines },
   leavingWithSecrets: {

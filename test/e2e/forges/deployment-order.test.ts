@@ -187,6 +187,29 @@ describe('the deployments of a connected repository', { ...needs('gitea', 'sandb
     expect(await repo.logOf(older)).not.toContain('deployed');
   });
 
+  it('is cancelled at its gate by a newer manual run, and is never released by a cancelled approval', async () => {
+    const repo = await connectNew(cluster(), gitea, 'gated', {
+      workflow: { rules: [{ if: '$CI_PIPELINE_SOURCE == "web"' }], auto_cancel: { on_new_commit: 'interruptible' } },
+      default: { interruptible: true },
+      gate: { stage: 'build', script: 'true', when: 'manual', allow_failure: false },
+      check: { script: 'true' },
+      approve: { stage: 'deploy', script: 'true', when: 'manual' },
+      deploy: { stage: 'deploy', script: 'echo deployed', needs: ['approve'], interruptible: false },
+    });
+    const runFor = async (file: string) => {
+      const commit = repo.push('release', { [file]: '' });
+      expect((await repo.quorate(['repo', 'run', repo.name, 'release', '--detach'])).code).toBe(0);
+      const find = async () => (await repo.client.pipelines.list({ commit, status: ['manual'] })).items[0] ?? null;
+      return await waitUntil('the gate', find);
+    };
+    const older = await runFor('mistake');
+    await runFor('reverted');
+    const check = await repo.submittedJob(older.commit!, 'check');
+    expect(await repo.client.jobs.wait(check.id)).toMatchObject({ state: 'cancelled' });
+    await repo.quorate(['pipeline', 'play', 'gate', older.id]);
+    expect(await repo.logOf(older.commit!)).not.toContain('deployed');
+  });
+
   it('cancels the delayed deployment of an older commit, which would follow that of a newer one', async () => {
     const rules = [{ exists: ['slow'], when: 'delayed', start_in: '1 hour' }, { when: 'on_success' }];
     const deploy = { script: 'true', environment: 'production', resource_group: 'live', rules };

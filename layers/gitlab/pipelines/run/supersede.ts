@@ -92,6 +92,10 @@ export async function interrupt(run: StoredRun): Promise<boolean> {
   const state = run.state();
   const jobs = allJobs(state);
   const { onNewCommit } = run.record.plan;
+  // A pipeline that only waits for a manual job stays playable, unless interruptible jobs would follow that.
+  const isWaiting =
+    run.record.event !== undefined && jobs.every(({ status }) => status !== 'running' && status !== 'ready');
+  if (isWaiting && !jobs.some((job) => job.planned.interruptible && startsByItself(job))) return false;
   // The jobs of an unfinished child that forbids superseding. They also keep the parent from being cancelled as a whole.
   const exempt = allPipelines(state)
     .filter(({ plan, status }) => plan.onNewCommit === 'none' && !hasEnded(status))
@@ -106,13 +110,21 @@ export async function interrupt(run: StoredRun): Promise<boolean> {
   return onNewCommit === 'interruptible' && (await cancelSubmitted(run, interruptible));
 }
 
+/**
+ * Returns whether a job is still to come, and needs neither a user nor a failure. Cancelling a manual job that may fail
+ * would release the jobs that need it.
+ */
+function startsByItself({ planned: { when }, status }: PipelineJobState): boolean {
+  return status === 'ready' || (status === 'blocked' && when !== 'manual' && when !== 'on_failure');
+}
+
 function preventsCancellation({ planned, view }: PipelineJobState): boolean {
   return planned.kind === 'script' && !planned.interruptible && hasStarted(view);
 }
 
 /** Returns the jobs that GitLab cancels in one pipeline. It judges each child by its own setting and jobs. */
 function supersededJobsOf({ plan, status, jobs }: PipelineState): readonly PipelineJobState[] {
-  if (status !== 'running') return [];
+  if (hasEnded(status)) return [];
   switch (plan.onNewCommit) {
     case 'none':
       return [];
@@ -130,7 +142,7 @@ function supersededJobsOf({ plan, status, jobs }: PipelineState): readonly Pipel
 async function cancelJobs(run: StoredRun, jobs: readonly PipelineJobState[]): Promise<boolean> {
   const notBefore = new Date(Date.now() + PLACEHOLDER_DELAY_MS).toISOString();
   try {
-    for (const job of jobs.filter(({ status }) => status === 'blocked' || status === 'ready')) {
+    for (const job of jobs.filter(startsByItself)) {
       const start = { run: run.record, job: job.planned, path: job.path };
       await run.submit(job, { ...failureSpec(start, 'ERROR: a newer commit has superseded the job'), notBefore });
     }
