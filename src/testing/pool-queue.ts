@@ -157,7 +157,7 @@ export class PoolQueue {
         return !awaitsWorker && joined.every(({ id }) => uncompletedOn.includes(id));
       if (uncompletedOn.length > 0 || failedOn.size === 0) return true;
       const doubt = this.#doubtAbout(worker, task);
-      if (awaitsWorker && doubt >= DOUBTS.failedInWorker) return false;
+      if (awaitsWorker && (doubt >= DOUBTS.failedInWorker || this.#isSuspect(worker.id))) return false;
       return joined.every((other) => this.#doubtAbout(other, task) >= doubt);
     };
     const part = this.#parts.findLastIndex(({ tasks }) => tasks.some(fits));
@@ -339,12 +339,15 @@ export class PoolQueue {
 
   /** Returns the sum of the `DOUBTS` about the retry of a task in a worker. */
   #doubtAbout({ id, machine }: WorkerPlace, { failedIn, failedOn }: Task): number {
-    const isSuspect = (this.#failures.get(id) ?? 0) >= SUSPECT_FAILURES;
     return (
-      (isSuspect ? DOUBTS.suspectWorker : 0) +
+      (this.#isSuspect(id) ? DOUBTS.suspectWorker : 0) +
       (failedOn.has(machine) ? DOUBTS.failedOnMachine : 0) +
       (failedIn.has(id) ? DOUBTS.failedInWorker : 0)
     );
+  }
+
+  #isSuspect(workerId: string): boolean {
+    return (this.#failures.get(workerId) ?? 0) >= SUSPECT_FAILURES;
   }
 
   /** Keeps the results of the steps that have passed after the last failure of a unit, so that a retry leaves them out. */
