@@ -30,7 +30,7 @@ export async function warnIfOutdated(
 ): Promise<void> {
   const { client, group } = run;
   // A job that deploys nothing may be the gate before a deployment.
-  const following = allJobs(run.state()).filter(({ status }) => status === 'blocked');
+  const following = allJobs(run.state()).filter(({ status }) => status === 'blocked' || status === 'skipped');
   // The child of a trigger job is not known before it runs, and may deploy.
   const mayDeploy = ({ planned }: PipelineJobState): boolean =>
     planned.environment?.action === 'start' || planned.kind === 'trigger';

@@ -37,7 +37,7 @@ export class Superseder {
     this.#done = new Set(pipelines.map(({ id }) => id));
   }
 
-  /** Returns the pipelines whose statuses are still being posted, and the running ones. These include all new ones. */
+  /** Returns the pipelines whose statuses are still being posted, which includes all new pushes, and the running ones. */
   #newPipelines(): readonly Pipeline[] {
     const { repositories, repositoryEvents, pipelines } = this.#context.replica.state.of(GitlabTables);
     const unreported = repositoryEvents.by.unreported
@@ -66,8 +66,9 @@ export class Superseder {
       return commit !== newer.commit || (replacesSameCommit && isOfForge(earlier));
     };
     const running = pipelines.by.runningForEvents.of(newer.project).from().filter(isSuperseded);
-    // Hundreds of pipelines can wait at a manual job, but earlier events have already examined all except the last.
+    // Hundreds of pipelines can wait at a manual job, but earlier events have examined all except those of the last commit.
     const waiting = pipelines.by.status.of('manual').from().filter(isSuperseded).toArray();
-    return [...running, ...waiting.toSorted((a, b) => (b.sequence ?? 0) - (a.sequence ?? 0)).slice(0, 1)];
+    const last = waiting.toSorted((a, b) => (a.sequence ?? 0) - (b.sequence ?? 0)).at(-1);
+    return [...running, ...waiting.filter(({ commit }) => commit === last?.commit)];
   }
 }

@@ -275,15 +275,15 @@ async function* variablesOfJobs(
     if (!job.forward.yamlVariables) yield () => undefined;
     if (isGenerated(job.target)) continue;
     const path = [...above, job.name];
+    const isRequired = job.when !== 'on_failure' && job.allowFailure !== true;
     try {
       const sources = { ...request, known: [], readArtifact: async () => null };
       const child = await planChild({ job, path, given, dotenv: [] }, sources);
       problems.warnings.push(...child.warnings.filter((warning) => !isDaemonWarning(warning)));
-      yield* variablesOfJobs(request, child, path, problems);
+      yield* variablesOfJobs(request, child, path, isRequired ? problems : { ...problems, errors: [] });
     } catch (error) {
       // A child that cannot be planned is reported when its trigger job starts.
       if (!(error instanceof Rejection || error instanceof InvalidConfig)) throw error;
-      const isRequired = job.when !== 'manual' && job.when !== 'on_failure' && job.allowFailure !== true;
       if (error instanceof InvalidConfig && isRequired) problems.errors.push(error);
     }
   }

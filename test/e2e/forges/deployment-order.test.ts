@@ -191,8 +191,9 @@ describe('the deployments of a connected repository', { ...needs('gitea', 'sandb
     const repo = await connectNew(cluster(), gitea, 'gated', {
       workflow: { rules: [{ if: '$CI_PIPELINE_SOURCE == "web"' }], auto_cancel: { on_new_commit: 'interruptible' } },
       default: { interruptible: true },
-      gate: { stage: 'build', script: 'true', when: 'manual', allow_failure: false },
-      check: { script: 'true' },
+      gate: { stage: 'build', script: 'true', when: 'manual', allow_failure: false, interruptible: false },
+      check: { script: 'true', needs: ['gate'], allow_failure: true },
+      direct: { stage: 'deploy', script: 'echo deployed', needs: ['check'], interruptible: false },
       approve: { stage: 'deploy', script: 'true', when: 'manual' },
       deploy: { stage: 'deploy', script: 'echo deployed', needs: ['approve'], interruptible: false },
     });
@@ -208,6 +209,21 @@ describe('the deployments of a connected repository', { ...needs('gitea', 'sandb
     expect(await repo.client.jobs.wait(check.id)).toMatchObject({ state: 'cancelled' });
     await repo.quorate(['pipeline', 'play', 'gate', older.id]);
     expect(await repo.logOf(older.commit!)).not.toContain('deployed');
+  });
+
+  it('gets the resource group of a superseded child that waits at a gate', async () => {
+    const trigger = { include: 'child.yml', strategy: 'depend' };
+    const repo = await connectNew(cluster(), gitea, 'child-gate', {
+      lint: { stage: 'build', script: 'true' },
+      deploy: { trigger, resource_group: 'live' },
+    });
+    const apply = { stage: 'deploy', script: 'true', interruptible: true };
+    const first = { stage: 'build', script: 'true', interruptible: true };
+    const gate = { script: 'true', when: 'manual', allow_failure: false };
+    const older = repo.push('release', { 'child.yml': JSON.stringify({ first, gate, apply }) });
+    await repo.client.jobs.wait((await repo.submittedJob(older, 'deploy > first')).id);
+    expect(await repo.verdictOf(repo.push('release', { 'child.yml': JSON.stringify({ apply }) }))).toBe('success');
+    expect(await repo.verdictOf(older)).toBe('error');
   });
 
   it('cancels the delayed deployment of an older commit, which would follow that of a newer one', async () => {

@@ -940,10 +940,10 @@ describe(
     it('has the jobs of its own push, although later ones have come before its pipeline', async () => {
       const test = { script: 'false', except: { changes: ['docs'] } };
       const child = { trigger: { include: 'child.yml', strategy: 'depend' } };
-      const config = { workflow: { auto_cancel: { on_new_commit: 'none' } }, child };
-      const repo = await connectNew(cluster(), gitea, 'quick', config, ['--constraint', 'os == linuxx']);
+      const workflow = { auto_cancel: { on_new_commit: 'none' } };
+      const repo = await connectNew(cluster(), gitea, 'quick', { workflow, child }, ['--constraint', 'os == linuxx']);
       const commits = [
-        repo.push('main', { 'child.yml': JSON.stringify({ lint: CHECK, test }), docs: '1' }),
+        repo.push('main', { 'child.yml': JSON.stringify({ workflow, lint: CHECK, test }), docs: '1' }),
         repo.push('main', { source: '1' }),
         repo.push('main', { docs: '2' }),
       ];

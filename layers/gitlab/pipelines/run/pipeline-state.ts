@@ -5,7 +5,7 @@ import { KEEPS_RESOURCE_GROUP_LABEL } from '../../../../src/jobs/kept-resource-g
 import type { CiVariable } from '../../rules/job/variables.ts';
 import { exitCodeOfJob } from '../../../../node/client/job-exit.ts';
 import type { PlannedJob, TriggerJob } from '../plan/plan.ts';
-import { isPlaceholder } from './placeholder.ts';
+import { isPlaceholder, standsForSuperseded } from './placeholder.ts';
 import type { PipelineRecord } from './record.ts';
 import { combinedStatus, type PipelineJobOutcome, outcomesOf, type Status } from './status.ts';
 
@@ -136,6 +136,9 @@ function submittedState(instance: Instance, submitted: SubmittedPipelineJob, fac
   const { planned } = instance;
   const { view } = submitted;
   const { allowFailure } = planned;
+  // Even a job that may fail releases no other one then, because the jobs before it may not have passed.
+  if (standsForSuperseded(view) && isFinalView(view))
+    return { ...instance, view, optional: false, status: 'canceled', child: null };
   const optional =
     typeof allowFailure === 'boolean'
       ? allowFailure

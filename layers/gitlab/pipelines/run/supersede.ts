@@ -18,7 +18,7 @@ import { hasEnded } from './status.ts';
 import { stopPipeline } from './stop-pipeline.ts';
 import { StoredRun } from './stored-run.ts';
 
-/** After this time, the placeholder of a superseded job fails if a crash has prevented its cancellation. */
+/** After this time, the placeholder of a superseded job ends by itself if a crash has prevented its cancellation. */
 const PLACEHOLDER_DELAY_MS = 10 * 60_000;
 
 /**
@@ -92,10 +92,10 @@ export async function interrupt(run: StoredRun): Promise<boolean> {
   const state = run.state();
   const jobs = allJobs(state);
   const { onNewCommit } = run.record.plan;
-  // A pipeline that only waits for a manual job stays playable, unless interruptible jobs would follow that.
+  // A pipeline that only waits for a manual job stays playable, unless that or a job after it is interruptible.
   const isWaiting =
     run.record.event !== undefined && jobs.every(({ status }) => status !== 'running' && status !== 'ready');
-  if (isWaiting && !jobs.some((job) => job.planned.interruptible && startsByItself(job))) return false;
+  if (isWaiting && !jobs.some((job) => job.planned.interruptible && isAhead(job))) return false;
   // The jobs of an unfinished child that forbids superseding. They also keep the parent from being cancelled as a whole.
   const exempt = allPipelines(state)
     .filter(({ plan, status }) => plan.onNewCommit === 'none' && !hasEnded(status))
@@ -110,12 +110,10 @@ export async function interrupt(run: StoredRun): Promise<boolean> {
   return onNewCommit === 'interruptible' && (await cancelSubmitted(run, interruptible));
 }
 
-/**
- * Returns whether a job is still to come, and needs neither a user nor a failure. Cancelling a manual job that may fail
- * would release the jobs that need it.
- */
-function startsByItself({ planned: { when }, status }: PipelineJobState): boolean {
-  return status === 'ready' || (status === 'blocked' && when !== 'manual' && when !== 'on_failure');
+/** Returns whether a job is still to come if the pipeline passes. */
+function isAhead({ planned: { when }, status, optional }: PipelineJobState): boolean {
+  if (status === 'ready') return true;
+  return (status === 'blocked' || status === 'manual') && when !== 'on_failure' && !(when === 'manual' && optional);
 }
 
 function preventsCancellation({ planned, view }: PipelineJobState): boolean {
@@ -142,13 +140,16 @@ function supersededJobsOf({ plan, status, jobs }: PipelineState): readonly Pipel
 async function cancelJobs(run: StoredRun, jobs: readonly PipelineJobState[]): Promise<boolean> {
   const notBefore = new Date(Date.now() + PLACEHOLDER_DELAY_MS).toISOString();
   try {
-    for (const job of jobs.filter(startsByItself)) {
+    for (const job of jobs.filter(isAhead)) {
       const start = { run: run.record, job: job.planned, path: job.path };
       await run.submit(job, { ...failureSpec(start, 'ERROR: a newer commit has superseded the job'), notBefore });
     }
   } catch (error) {
-    // The project may have no room for placeholders, and those that it has taken must not stay.
-    await cancelSubmitted(run, jobs);
+    // The project may have no room for placeholders. Cancelling a job that may fail would then release the next one.
+    await cancelSubmitted(
+      run,
+      jobs.filter(({ view, optional }) => view === null || !optional),
+    );
     throw error;
   }
   return await cancelSubmitted(run, jobs);
