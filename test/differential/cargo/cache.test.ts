@@ -61,13 +61,16 @@ describe('with Cargo', needs('cargo'), () => {
   });
 
   it.each([
-    ['cargo test && true', false],
-    ['cargo test >log', false],
-    ['cargo test && true', true],
-  ])('takes over no paths of another copy in `%s` (outside: %s)', { timeout: 300_000 }, async (run, isOutside) => {
+    ['cargo test && true', null],
+    ['cargo test >log', null],
+    ['cargo test && true', 'CARGO_TARGET_DIR'],
+    ['cargo test >log', 'CARGO_TARGET_DIR'],
+    ['cargo test && true', 'CARGO_BUILD_BUILD_DIR'],
+    ['cd src && cargo test --manifest-path ../Cargo.toml --color=never >log', 'CARGO_BUILD_BUILD_DIR'],
+  ])('shares no paths with another copy in `%s`, with %s outside', { timeout: 300_000 }, async (run, variable) => {
     const project = await projectFolder({ ...WITH_PATHS, run });
     const cache = (await projectFolder({})).path;
-    const target = isOutside && { CARGO_TARGET_DIR: join(cache, 'target') };
+    const target = variable === null ? {} : { [variable]: join(cache, 'target') };
     const runAlone = () =>
       execFileSync('cargo', ['test', '-q'], { cwd: project.path, env: { ...process.env, ...target } });
     runAlone();

@@ -26,6 +26,9 @@ quorate_add_shims() {
     done
   ) || exit
   PATH=$QUORATE_TEST_STARTS/bin:$PATH
+  # shellcheck disable=SC1091 # The file is one of the step.
+  . "$QUORATE_TEST_IN/earlier-builds.sh"
+  trap 'quorate_leave_builds "$_work/project" "$QUORATE_TEST_STARTS/cargo-folders"' EXIT
 }
 
 # `quorate_print_requests STARTS` prints each request, and never ends. It keeps the FIFO `running` open.

@@ -6,12 +6,16 @@ import { commandText, findProgram, shellWords } from '../common/invocation.ts';
 import { expectingOwnBuilds } from '../cpp/ctest.ts';
 import { observingRSpec } from '../ruby/rspec.ts';
 import { findLaunchers, findLaunchersOfProject } from './find-launchers.ts';
-import { BEFORE_CARGO } from '../rust/cargo.ts';
+import { EARLIER_BUILDS } from '../rust/cargo.ts';
 import { MAKEFILES } from './makefile.ts';
 import { mayObserveRuby, observingRuby } from './observe-ruby.ts';
 import { reachableCode, scriptsOfPackage, shapeOf } from './script-steps.ts';
 import { textOfFiles, wholeCommand } from './whole-command.ts';
 
+/** The shim of Cargo does this too, but a script can call Cargo by its path. */
+const BEFORE_CARGO = `${EARLIER_BUILDS}
+quorate_outdate_builds "$_work/project"
+quorate_outdate_builds "$CARGO_TARGET_DIR"`;
 const ENVIRONMENTS = ['venv', '.venv', 'env'];
 /** Matches jest's flag after its name. Only the long one is recognized elsewhere, as in `npm test -- --onlyFailures`. */
 const ONLY_FAILURES = /\bjest\b[^;&|\n]* -f\b|--only-?failures\b/i;

@@ -5,11 +5,12 @@
 # command's `--target-dir` and `--manifest-path`.
 quorate_prepare_target() {
   export CARGO_TERM_COLOR=never
-  quorate_find_usual_target "$3" "$4"
   if quorate_shares_target "$3"; then
-    quorate_share_target "$3"
+    # The shim has outdated the earlier builds there.
+    [ -z "$3" ] || export CARGO_TARGET_DIR="$3"
     return
   fi
+  quorate_find_usual_target "$3" "$4"
   _link=
   _original=$_work/cargo-original$_usual
   _copy=$_work/cargo-copy$_usual
@@ -26,16 +27,14 @@ quorate_set_usual_target_aside() {
   [ -d "$_copy" ] || { rm -rf "$_copy.part" && cp -RPp "$_original" "$_copy.part" && mv "$_copy.part" "$_copy"; } || exit
 }
 
-# `quorate_find_usual_target NAMED MANIFEST` finds the folder in which Cargo would build. That is `$_usual` if it is in the
-# project, and otherwise `$_outside`.
+# `quorate_find_usual_target NAMED MANIFEST` sets `$_usual` to the folder in which Cargo would build, if the project has it.
 quorate_find_usual_target() {
   _usual=$(env ${1:+"CARGO_TARGET_DIR=$1"} cargo metadata --no-deps --offline --format-version 1 \
     ${2:+--manifest-path "$2"} 2>/dev/null </dev/null | sed -n 's/.*"target_directory":"\([^"\]*\)".*/\1/p')
   [ -n "$_usual" ] || [ ! -f Cargo.toml ] || _usual=$(pwd -P)/target
-  _outside=
   case $_usual in
     "$(cd "$_work/project" && pwd -P)"/*) ;;
-    *) _outside=$_usual _usual= ;;
+    *) _usual= ;;
   esac
 }
 
@@ -46,15 +45,6 @@ quorate_shares_target() {
     last) [ -n "$1$CARGO_TARGET_DIR$CARGO_BUILD_TARGET_DIR$(find "$_work/project" -name .cargo-lock)" ] ;;
     *) false ;;
   esac
-}
-
-# `quorate_share_target NAMED` lets Cargo build where the other steps do. A folder outside of the project also serves other
-# runs and the user, who must not take over what this copy has built.
-quorate_share_target() {
-  [ -z "$1" ] || export CARGO_TARGET_DIR="$1"
-  [ -e "$_work/script-began" ] || : >"$_work/script-began"
-  quorate_outdate_builds "${_outside:-$_usual}" ! -newer "$_work/script-began"
-  [ -z "$_outside" ] || trap 'quorate_outdate_builds "$_outside"' EXIT
 }
 
 # `quorate_choose_target KEY MINUTES` sets `$_target` to the worker's target folder. Without a cluster, the folders of a

@@ -10,9 +10,8 @@ import { lastFlagValue } from '../common/invocation.ts';
 
 /** A script that finds Cargo and the toolchains. */
 export const FIND_RUST = shellCode(readFileSync(new URL('./find-rust.sh', import.meta.url), 'utf8'));
-const EARLIER_BUILDS = shellCode(readFileSync(new URL('./earlier-builds.sh', import.meta.url), 'utf8'));
-/** The lines with which a script that may use Cargo begins. */
-export const BEFORE_CARGO = `${EARLIER_BUILDS}\nquorate_begin_script`;
+/** The functions with which a script keeps Cargo from using what was built for another copy. */
+export const EARLIER_BUILDS = shellCode(readFileSync(new URL('./earlier-builds.sh', import.meta.url), 'utf8'));
 const FUNCTIONS = shellCode(readFileSync(new URL('./cargo.sh', import.meta.url), 'utf8'));
 
 /** The values with which insta, expect-test, trybuild, trycmd, snapbox and goldenfile write their expected results. */
@@ -34,9 +33,7 @@ export function cargoPrelude({ folder, command }: Pick<FrameworkRequest, 'folder
   const key = hash('sha256', folder).slice(0, 16);
   const minutes = LIMITS.testDependenciesTtlMs / 60_000;
   const paths = [/^--target-dir$/, /^--manifest-path$/].map((flag) => quote(lastFlagValue(command, flag) ?? ''));
-  return [FIND_RUST, EARLIER_BUILDS, FUNCTIONS, `quorate_prepare_target ${key} ${minutes} ${paths.join(' ')}`].join(
-    '\n',
-  );
+  return [FIND_RUST, FUNCTIONS, `quorate_prepare_target ${key} ${minutes} ${paths.join(' ')}`].join('\n');
 }
 
 /** Returns whether the command may write snapshots or other expected results, which must then be returned. */

@@ -1,17 +1,50 @@
-# shellcheck disable=SC2154 # Every step has `_work`.
+# Cargo finds its earlier builds current by their times. One that was made for another copy of the project has the paths of
+# that copy, and its times say nothing about these sources. So a script outdates each build folder before its first use.
+# It does that again at its end if the folder is outside of the project, where it serves the user and other runs.
 
-# `quorate_outdate_builds FOLDER [TEST...]` makes Cargo compile the project's own crates in a folder again. What was built
-# for another copy has the paths of that, and its times say nothing about these sources. The programs keep their times.
-quorate_outdate_builds() (
-  _folder=$1
+# `quorate_outdate_builds FOLDER` makes Cargo compile the project's own crates again. The programs keep their times.
+quorate_outdate_builds() {
+  [ ! -d "$1" ] || TZ=UTC find "$1/" \( -name .git -o -name node_modules \) -prune -o \
+    -path '*fingerprint/*' -name 'dep-*' -type f -exec touch -t 197001010000 {} + || :
+} 2>/dev/null
+
+# `quorate_use_builds FOLDER` outdates a folder, unless the script has used it before.
+quorate_use_builds() {
+  [ -n "$1" ] && ! grep -qxF "$1" "$QUORATE_TEST_STARTS/cargo-folders" || return 0
+  quorate_outdate_builds "$1"
+  printf '%s\n' "$1" >>"$QUORATE_TEST_STARTS/cargo-folders"
+} 2>/dev/null
+
+# `quorate_print_build_folder CARGO ARGUMENT...` prints the folder in which this call keeps its intermediate files.
+quorate_print_build_folder() (
+  _cargo=$1 _previous='' _toolchain=''
   shift
-  [ ! -d "$_folder" ] || TZ=UTC find "$_folder/" \( -name .git -o -name node_modules \) -prune -o \
-    -path '*fingerprint/*' -name 'dep-*' -type f "$@" -exec touch -t 197001010000 {} + 2>/dev/null || :
-)
+  for _word; do
+    shift
+    case $_previous=$_word in
+      =+*) _toolchain=$_word ;;
+      --manifest-path=* | --config=*) set -- "$@" "$_previous=$_word" ;;
+      --target-dir=*) export CARGO_TARGET_DIR="$_word" ;;
+      *)
+        case $_word in
+          --manifest-path=* | --config=*) set -- "$@" "$_word" ;;
+          --target-dir=*) export CARGO_TARGET_DIR="${_word#*=}" ;;
+        esac
+        ;;
+    esac
+    case $_word in *=*) _previous=other ;; *) _previous=$_word ;; esac
+  done
+  # Before version 1.91, there is no `build_directory` after `target_directory`.
+  "$_cargo" ${_toolchain:+"$_toolchain"} metadata --no-deps --offline --format-version 1 "$@" </dev/null |
+    sed -n 's/.*"\(target\)\{0,1\}\(build\)\{0,1\}_directory":"\([^"\]*\)".*/\3/p'
+) 2>/dev/null
 
-# `quorate_begin_script` does that for the folders that a script has at its start, and notes the time for any others.
-quorate_begin_script() {
-  quorate_outdate_builds "$_work/project"
-  quorate_outdate_builds "$CARGO_TARGET_DIR"
-  : >"$_work/script-began"
+# `quorate_leave_builds PROJECT LIST` outdates the folders of the list that are outside of the project.
+quorate_leave_builds() {
+  [ ! -f "$2" ] || while IFS= read -r _folder; do
+    case $(cd "$_folder" 2>/dev/null && pwd -P) in
+      "$(cd "$1" && pwd -P)"/*) ;;
+      *) quorate_outdate_builds "$_folder" ;;
+    esac
+  done <"$2"
 }
