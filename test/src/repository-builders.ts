@@ -1,4 +1,5 @@
 import type { Command } from '../../src/state/proposal.ts';
+import { groupId } from './builders.ts';
 
 export const commitId = (n: number): string => n.toString(16).padStart(40, '0');
 
@@ -42,5 +43,6 @@ export const REPOSITORY_COMMANDS = {
   },
   noteEventsReported: { kind: 'noteEventsReported', events: [] },
   noteRefProtection: { kind: 'noteRefProtection', id: 'app', ref: 'refs/heads/main', isProtected: false },
+  supersedeJobs: { kind: 'supersedeJobs', id: groupId(1), decisions: { from: null, to: 'superseded' } },
   noteNotification: { kind: 'noteNotification', project: 'default', subject: 'nightly', index: 1, problem: null },
 } as const satisfies Record<string, Command>;

@@ -1,5 +1,5 @@
 import { type Duty, throwIfRefused } from '../../../node/server/index.ts';
-import type { Identity } from '../../../src/access/auth.ts';
+import { type Identity, SYSTEM } from '../../../src/access/auth.ts';
 import { findPipeline } from '../api/pipeline-endpoints.ts';
 import {
   type JobDefinitionView,
@@ -77,8 +77,10 @@ class PipelineRequests implements PipelineEvaluation {
     return await this.#threads.run({ pipeline, run }, signal);
   }
 
-  interrupt({ id, owner }: Pipeline, signal: AbortSignal): Promise<void> {
-    return this.#ask({ principal: owner }, id, signal, (calls, access) => calls.interrupt(access));
+  async interrupt({ id, owner }: Pipeline, signal: AbortSignal): Promise<void> {
+    const decisions = await this.#ask({ principal: owner }, id, signal, (calls, access) => calls.interrupt(access));
+    if (decisions === null) return;
+    throwIfRefused(await this.#context.replica.propose(SYSTEM, [{ kind: 'supersedeJobs', id, decisions }]));
   }
 
   async decide(identity: Identity, id: GroupId, action: PipelineAction, signal: AbortSignal): Promise<StartedJobsView> {

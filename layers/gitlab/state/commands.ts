@@ -26,5 +26,5 @@ export {
   noteRepositoryProblem,
   noteRepositoryRefs,
 } from './repository-commands.ts';
-export { cancelPipeline, createPipeline, notePipeline, resumePipeline } from './pipeline-commands.ts';
+export { cancelPipeline, createPipeline, notePipeline, resumePipeline, supersedeJobs } from './pipeline-commands.ts';
 export { deletePipelineSettings, setPipelineSettings } from './settings-commands.ts';

@@ -266,6 +266,8 @@ export const cancelPipeline = defineLogCommand({
 
 const isAdoption = shape({ ...SUBJECT_FIELDS, secrets: listOf(LIMITS.jobSecrets, isOwnSecret) });
 
+const isChangeOfDecisions = shape({ from: orNull(isName), to: isName });
+
 /**
  * Makes the caller the owner of a pipeline, unless it `needsNoNewOwner`. A group that version 0.2 created for a pipeline
  * becomes one.
@@ -283,7 +285,7 @@ export const resumePipeline = defineLogCommand({
      * runs again. The command is refused with `conflict` if the label is no longer `from`. With `keep`, the group must
      * be open.
      */
-    decisions: optional(shape({ from: orNull(isName), to: isName })),
+    decisions: optional(isChangeOfDecisions),
     /** The facts from the record of a pipeline of version 0.2, if they are known. */
     adopt: optional(isAdoption),
   },
@@ -336,7 +338,30 @@ function auditedAction({ decisions, ifEnded }: ResumePipelineCommand): string {
   return ifEnded === 'reopen' ? 'retryPipeline' : 'playPipeline';
 }
 
-function refuseDecisions({ groups }: ClusterState, { id, ifEnded, decisions }: ResumePipelineCommand): Refusal | null {
+/** Gives a pipeline the decisions in which a newer commit has superseded some of its jobs. The leader proposes this. */
+export const supersedeJobs = defineLogCommand({
+  kind: 'supersedeJobs',
+  fields: { id: isAnyGroupId, decisions: isChangeOfDecisions },
+  feature: 'repositories',
+  scope: null,
+  system: 'may',
+  apply(changes, { id, decisions }): CommandResult {
+    const found = findPipeline(changes.state, id);
+    if (isRefusal(found)) return found;
+    const refusal = refuseDecisions(changes.state, { id, decisions, ifEnded: 'keep' });
+    if (refusal !== null) return refusal;
+    const { group, pipeline } = found;
+    const labels = { ...group.labels, [GROUP_LABELS.decisions]: decisions.to };
+    changes.putGroup({ ...group, labels, index: changes.now.index });
+    putPipeline(changes, wokenPipeline(pipeline));
+    return DONE;
+  },
+});
+
+function refuseDecisions(
+  { groups }: ClusterState,
+  { id, ifEnded, decisions }: Pick<ResumePipelineCommand, 'id' | 'ifEnded' | 'decisions'>,
+): Refusal | null {
   const group = groups.get(id);
   if (group === undefined || decisions === undefined) return null;
   if ((group.labels[GROUP_LABELS.decisions] ?? null) !== decisions.from)

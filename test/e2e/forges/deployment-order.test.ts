@@ -205,8 +205,9 @@ describe('the deployments of a connected repository', { ...needs('gitea', 'sandb
     };
     const older = await runFor('mistake');
     await runFor('reverted');
-    const check = await repo.submittedJob(older.commit!, 'check');
-    expect(await repo.client.jobs.wait(check.id)).toMatchObject({ state: 'cancelled' });
+    const isCancelled = async () =>
+      (await repo.client.pipelines.jobs(older.id)).items.find(({ status }) => status === 'canceled') ?? null;
+    expect(await waitUntil('the cancellation', isCancelled)).toMatchObject({ name: 'check' });
     await repo.quorate(['pipeline', 'play', 'gate', older.id]);
     expect(await repo.logOf(older.commit!)).not.toContain('deployed');
   });
@@ -224,6 +225,27 @@ describe('the deployments of a connected repository', { ...needs('gitea', 'sandb
     await repo.client.jobs.wait((await repo.submittedJob(older, 'deploy > first')).id);
     expect(await repo.verdictOf(repo.push('release', { 'child.yml': JSON.stringify({ apply }) }))).toBe('success');
     expect(await repo.verdictOf(older)).toBe('error');
+  });
+
+  it('never follows a superseded trigger job or failure, unless the pipeline is retried', async () => {
+    const repo = await connectNew(cluster(), gitea, 'after-trigger', {
+      workflow: { auto_cancel: { on_new_commit: 'interruptible' } },
+      unit: { script: 'test ! -e slow', allow_failure: true },
+      app: { trigger: { include: 'child.yml', strategy: 'depend' }, interruptible: true },
+      rollback: { stage: 'deploy', script: 'echo deployed back', when: 'on_failure', interruptible: true },
+      deploy: { stage: 'deploy', script: 'echo deployed' },
+    });
+    const scan = { script: 'test ! -e slow || until test -e go; do sleep 0.1; done' };
+    const older = repo.push('release', { slow: '', 'child.yml': JSON.stringify({ scan }) });
+    const { id, spec } = await repo.submittedJob(older, 'app > scan');
+    await waitUntil('the scan', async () => (await repo.client.jobs.get(id)).state === 'running' || null);
+    repo.copy.git('rm', 'slow');
+    expect(await repo.verdictOf(repo.push('release', { reverted: '' }))).toBe('success');
+    await repo.quorate(['exec', id, '--', 'sh', '-c', 'touch "$(dirname "$(find "$PWD" -name slow | head -n 1)")/go"']);
+    expect(await repo.verdictOf(older)).toBe('error');
+    expect(await repo.client.jobs.get(id)).toMatchObject({ state: 'succeeded' });
+    expect(await repo.logOf(older)).not.toContain('deployed');
+    expect((await repo.quorate(['pipeline', 'retry', spec.group!])).stdout).toContain('| deployed');
   });
 
   it('cancels the delayed deployment of an older commit, which would follow that of a newer one', async () => {

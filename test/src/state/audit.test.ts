@@ -109,6 +109,7 @@ describe('the audit log', () => {
         "stopRunner",
         "storeBucketCheckpoint",
         "submitGitlabJob",
+        "supersedeJobs",
         "taintResult",
         "updateTestRun",
         "useName",

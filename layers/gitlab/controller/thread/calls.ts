@@ -59,7 +59,8 @@ export interface ThreadCalls {
   jobDefinition(access: PipelineAccess, job: string): Promise<JobDefinitionView>;
   /** @param at the time of the log, which orders the action among submissions even if this node's clock is wrong */
   decide(access: PipelineAccess, action: PipelineAction, at: number): Promise<StoredDecisions>;
-  interrupt(access: PipelineAccess): Promise<void>;
+  /** Returns null if no decisions have to be stored. */
+  interrupt(access: PipelineAccess): Promise<StoredDecisions['decisions'] | null>;
 }
 
 /** The calls from the pipeline thread to the main thread. The first argument is the number of a task that drives. */

@@ -7,10 +7,8 @@ import type { Fetch } from '../../../../src/client/http/transport.ts';
 import { createLightFetch } from '../../../../node/client/light-fetch.ts';
 import { UsageError } from '../../../../node/client/usage-error.ts';
 import { connectToParent } from '../../../../node/platform/threads/thread-calls.ts';
-import { StoredRun } from '../../pipelines/run/stored-run.ts';
-import { interrupt } from '../../pipelines/run/supersede.ts';
 import type { PipelineAccess, NodeCalls, ThreadCalls, ThreadData } from './calls.ts';
-import { decide } from './decide.ts';
+import { decide, interrupt } from './decide.ts';
 import { Drive } from './drive.ts';
 import { readJobDefinition } from './job-definition.ts';
 import { JobLists } from './job-lists.ts';
@@ -43,9 +41,7 @@ parent.serve<ThreadCalls>({
   listJobs: (access, page) => lists.page(clientFor(access), access.pipeline, page).catch(rethrow),
   jobDefinition: (access, job) => readJobDefinition(clientFor(access), access.pipeline, job).catch(rethrow),
   decide: (access, action, at) => decide(clientFor(access), access.pipeline, action, at).catch(rethrow),
-  async interrupt(access) {
-    await StoredRun.open(clientFor(access), access.pipeline).then(interrupt).catch(rethrow);
-  },
+  interrupt: (access) => interrupt(clientFor(access), access.pipeline).catch(rethrow),
 });
 
 /**

@@ -8,6 +8,7 @@ import {
   allJobs,
   allPipelines,
   fullName,
+  hashJobPath,
   hasStarted,
   isNamed,
   isPlayable,
@@ -47,7 +48,7 @@ export async function advance({ run, start, changes, onState }: AdvanceOptions):
   for (;;) {
     const state = run.state();
     onState?.(state);
-    const obsolete = obsoleteJobs(state).filter((id) => !cancelled.has(id));
+    const obsolete = obsoleteJobs(run, state).filter((id) => !cancelled.has(id));
     await forEachWithRetry(obsolete, async (id) => {
       await run.cancelJob(id);
     });
@@ -96,7 +97,7 @@ async function withdrawOvertakenDeployments(run: StoredRun, state: PipelineState
 export async function observe({ run, changes }: Pick<AdvanceOptions, 'run' | 'changes'>): Promise<PipelineState> {
   for (;;) {
     const state = run.state();
-    const hasWork = dueJobs(state, run.record.played).length + obsoleteJobs(state).length > 0;
+    const hasWork = dueJobs(state, run.record.played).length + obsoleteJobs(run, state).length > 0;
     if (!hasWork && !allJobs(state).some(({ status }) => status === 'running')) return state;
     await reload(run, await changes(state));
   }
@@ -119,14 +120,17 @@ export function dueJobs(state: PipelineState, played: readonly string[]): readon
 }
 
 /**
- * Returns the ids of the jobs to cancel: those that a failure stops under `on_job_failure: all`, and trigger jobs that
- * must release their resource group.
+ * Returns the ids of the jobs to cancel: those that a failure stops under `on_job_failure: all`, those that a newer commit
+ * has superseded, and trigger jobs that must release their resource group.
  */
-function obsoleteJobs(state: PipelineState): readonly string[] {
+function obsoleteJobs({ decisions }: StoredRun, state: PipelineState): readonly string[] {
   const stopped = allPipelines(state).filter(({ isStopped }) => isStopped);
+  const superseded = allJobs(state).filter(({ path }) => decisions.superseded?.[hashJobPath(path)] === 'stop');
   const released = allJobs(state).filter(({ planned, status }) => holdsResourceGroup(planned) && hasEnded(status));
   const jobs = [
-    ...stopped.flatMap((pipeline) => pipeline.jobs).filter((job) => !holdsGroupForRunningChild(job)),
+    ...[...stopped.flatMap((pipeline) => pipeline.jobs), ...superseded].filter(
+      (job) => !holdsGroupForRunningChild(job),
+    ),
     ...released,
   ];
   return jobs.flatMap(({ view }) => (view === null || isFinalView(view) ? [] : [view.id]));

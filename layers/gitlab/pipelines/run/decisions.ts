@@ -81,7 +81,8 @@ export function decideRetry(run: Run, given: readonly string[] | null, level: nu
   const selected = new Set(given === null ? failed : given.flatMap((name) => retryableJobs(state, name)));
   for (const { child } of selected) if (child !== null) for (const inner of allJobs(child)) selected.delete(inner);
   const jobs = [...selected];
-  const repeated = withNextGeneration(run.decisions, jobs, given === null ? {} : { byNameAt: at });
+  const { superseded: _, ...earlier } = run.decisions;
+  const repeated = withNextGeneration(earlier, jobs, given === null ? {} : { byNameAt: at });
   const withResets = given === null ? withManualJobsReset(repeated, jobs) : repeated;
   const decisions = canReset ? withResets : { retried: withResets.retried, played: withResets.played };
   const names = new Set(jobs.map(fullName));

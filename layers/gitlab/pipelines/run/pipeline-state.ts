@@ -5,9 +5,9 @@ import { KEEPS_RESOURCE_GROUP_LABEL } from '../../../../src/jobs/kept-resource-g
 import type { CiVariable } from '../../rules/job/variables.ts';
 import { exitCodeOfJob } from '../../../../node/client/job-exit.ts';
 import type { PlannedJob, TriggerJob } from '../plan/plan.ts';
-import { isPlaceholder, standsForSuperseded } from './placeholder.ts';
+import { isPlaceholder } from './placeholder.ts';
 import type { PipelineRecord } from './record.ts';
-import { combinedStatus, type PipelineJobOutcome, outcomesOf, type Status } from './status.ts';
+import { combinedStatus, hasEnded, type PipelineJobOutcome, outcomesOf, type Status } from './status.ts';
 
 /** The state of a pipeline. It is not stored, but follows from the plan and from the jobs in the cluster. */
 export interface PipelineState extends PipelineRecord {
@@ -48,7 +48,7 @@ export interface SubmittedPipelineJob {
 }
 
 /**
- * The plays and retries that users have asked for since the pipeline started. Each map is keyed by the `hashJobPath` of
+ * The plays, retries and supersessions since the pipeline started. Each map is keyed by the `hashJobPath` of
  * a job's path. It is stored as JSON.
  */
 export interface Decisions {
@@ -60,7 +60,12 @@ export interface Decisions {
    * generation.
    */
   readonly reset?: Readonly<Record<string, Play>>;
+  /** The jobs that a newer commit has cancelled, until the next retry. */
+  readonly superseded?: Readonly<Record<string, Superseded>>;
 }
+
+/** With `letChildEnd`, a trigger job counts as cancelled only after its child, which is judged by itself. */
+export type Superseded = 'stop' | 'letChildEnd';
 
 /** The variables of a manual job in one generation. */
 interface Play {
@@ -111,6 +116,8 @@ export function computePipelineState(
     const submitted = facts.submitted.get(key);
     if (submitted !== undefined && submitted.generation >= generation)
       known.set(planned, submittedState(instance, submitted, facts));
+    else if (decisions.superseded?.[key] !== undefined)
+      known.set(planned, { ...instance, status: 'canceled', optional: false, view: null, child: null });
     return instance;
   });
   const hasFailed = known.values().some(({ status, optional }) => status === 'failed' && !optional);
@@ -136,18 +143,24 @@ function submittedState(instance: Instance, submitted: SubmittedPipelineJob, fac
   const { planned } = instance;
   const { view } = submitted;
   const { allowFailure } = planned;
-  // Even a job that may fail releases no other one then, because the jobs before it may not have passed.
-  if (standsForSuperseded(view) && isFinalView(view))
-    return { ...instance, view, optional: false, status: 'canceled', child: null };
   const optional =
     typeof allowFailure === 'boolean'
       ? allowFailure
       : hasFailedInScript(view) && allowFailure.includes(exitCodeOfJob(view));
-  const own = { ...instance, view, optional, status: statusOf(view), child: null };
+  const superseded = facts.decisions.superseded?.[hashJobPath(instance.path)];
+  const status = statusOf(view);
+  // Unlike in GitLab, a superseded job that may fail does not release the jobs after it.
+  const isBlocking = superseded !== undefined && status === 'canceled';
+  const own = { ...instance, view, optional: optional && !isBlocking, status, child: null };
   // A child begins when the delay of its trigger job is over, and that job has its resource group.
   if (planned.kind !== 'trigger' || submitted.child === null || !hasStarted(view)) return own;
-  const child = computePipelineState(submitted.child, facts, instance);
-  return { ...own, child, ...outcomeOfTrigger(planned, child.status) };
+  const ofChild = superseded === 'stop' ? { ...facts, isStopped: true } : facts;
+  const child = computePipelineState(submitted.child, ofChild, instance);
+  const outcome = outcomeOfTrigger(planned, child.status);
+  // A failure stays visible.
+  const isCancelled =
+    superseded !== undefined && hasEnded(outcome.status) && (outcome.status !== 'failed' || outcome.optional);
+  return { ...own, child, ...(isCancelled ? { status: 'canceled', optional: false } : outcome) };
 }
 
 /**

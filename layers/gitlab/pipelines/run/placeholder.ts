@@ -6,8 +6,3 @@ export const PLACEHOLDER_COMMAND = ['sh', '-c', 'cat; exit 1'];
 export function isPlaceholder({ spec: { command } }: JobView): boolean {
   return command.length === PLACEHOLDER_COMMAND.length && command.every((word, at) => word === PLACEHOLDER_COMMAND[at]);
 }
-
-/** Whether a job stands for one that a newer commit has superseded. Only such a placeholder waits for a time. */
-export function standsForSuperseded(view: JobView): boolean {
-  return isPlaceholder(view) && view.spec.notBefore !== undefined;
-}
