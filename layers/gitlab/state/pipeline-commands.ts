@@ -60,7 +60,7 @@ import {
   mayIn,
 } from '../../../src/state/index.ts';
 import { notePipelineResult } from './alerts.ts';
-import { putEvent, withdrawTrustIfDisconnected } from './repository-events.ts';
+import { putEvent, reportAgain, withdrawTrustIfDisconnected } from './repository-events.ts';
 import { findPipelineOrigin } from './pipeline-origin.ts';
 import {
   assignNumber,
@@ -353,7 +353,9 @@ export const supersedeJobs = defineLogCommand({
     const { group, pipeline } = found;
     const labels = { ...group.labels, [GROUP_LABELS.decisions]: decisions.to };
     changes.putGroup({ ...group, labels, index: changes.now.index });
-    putPipeline(changes, wokenPipeline(pipeline));
+    // `putPipeline` would set `epochIndex`, which spares the pipeline from the pushes that have already arrived.
+    changes.put(changes.state.of(GitlabTables).pipelines, id, { ...wokenPipeline(pipeline), index: changes.now.index });
+    reportAgain(changes, pipeline);
     return DONE;
   },
 });

@@ -172,12 +172,14 @@ describe('the deployments of a connected repository', { ...needs('gitea', 'sandb
     const repo = await connectNew(cluster(), gitea, `${ofParent}-${ofChild}`, {
       workflow: { auto_cancel: { on_new_commit: ofParent } },
       lint: { stage: 'build', script: 'true' },
-      app: { trigger: { include: 'child.yml', strategy: 'depend' } },
+      app: { trigger: { include: 'child.yml', strategy: 'depend' }, allow_failure: true },
+      release: { stage: 'deploy', script: 'echo deployed' },
     });
     const child = {
       workflow: { auto_cancel: { on_new_commit: ofChild } },
       scan: { script: 'test ! -e slow || sleep 600', allow_failure: true, interruptible: true },
       deploy: { stage: 'deploy', script: 'echo deployed', interruptible: ofChild === 'interruptible' },
+      rollback: { stage: 'deploy', script: 'echo deployed', when: 'on_failure', interruptible: true },
     };
     const older = repo.push('release', { slow: '', 'child.yml': JSON.stringify(child) });
     await repo.submittedJob(older, 'app > scan');
@@ -227,12 +229,11 @@ describe('the deployments of a connected repository', { ...needs('gitea', 'sandb
     expect(await repo.verdictOf(older)).toBe('error');
   });
 
-  it('never follows a superseded trigger job or failure, unless the pipeline is retried', async () => {
+  it('never follows a superseded trigger job, unless the whole pipeline is retried', async () => {
     const repo = await connectNew(cluster(), gitea, 'after-trigger', {
       workflow: { auto_cancel: { on_new_commit: 'interruptible' } },
-      unit: { script: 'test ! -e slow', allow_failure: true },
+      unit: { script: 'true' },
       app: { trigger: { include: 'child.yml', strategy: 'depend' }, interruptible: true },
-      rollback: { stage: 'deploy', script: 'echo deployed back', when: 'on_failure', interruptible: true },
       deploy: { stage: 'deploy', script: 'echo deployed' },
     });
     const scan = { script: 'test ! -e slow || until test -e go; do sleep 0.1; done' };
@@ -244,6 +245,7 @@ describe('the deployments of a connected repository', { ...needs('gitea', 'sandb
     await repo.quorate(['exec', id, '--', 'sh', '-c', 'touch "$(dirname "$(find "$PWD" -name slow | head -n 1)")/go"']);
     expect(await repo.verdictOf(older)).toBe('error');
     expect(await repo.client.jobs.get(id)).toMatchObject({ state: 'succeeded' });
+    await repo.quorate(['pipeline', 'retry', 'unit', spec.group!]);
     expect(await repo.logOf(older)).not.toContain('deployed');
     expect((await repo.quorate(['pipeline', 'retry', spec.group!])).stdout).toContain('| deployed');
   });

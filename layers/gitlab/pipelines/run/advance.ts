@@ -125,7 +125,7 @@ export function dueJobs(state: PipelineState, played: readonly string[]): readon
  */
 function obsoleteJobs({ decisions }: StoredRun, state: PipelineState): readonly string[] {
   const stopped = allPipelines(state).filter(({ isStopped }) => isStopped);
-  const superseded = allJobs(state).filter(({ path }) => decisions.superseded?.[hashJobPath(path)] === 'stop');
+  const superseded = allJobs(state).filter(({ path }) => decisions.superseded?.[hashJobPath(path)] !== undefined);
   const released = allJobs(state).filter(({ planned, status }) => holdsResourceGroup(planned) && hasEnded(status));
   const jobs = [
     ...[...stopped.flatMap((pipeline) => pipeline.jobs), ...superseded].filter(

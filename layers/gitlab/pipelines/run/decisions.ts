@@ -73,19 +73,25 @@ export function decidePlay(
  */
 export function decideRetry(run: Run, given: readonly string[] | null, level: number, at: number): Decided {
   // Refuse during a cancellation, because the jobs that are still stopping would end as cancelled after the retry.
-  if (run.group.state === 'closed' && run.group.cancelledBy !== null)
-    throw new Rejection('wrongState', 'the jobs of the pipeline are still being cancelled; try again');
   const state = run.state();
+  const { superseded = {} } = run.decisions;
+  const isStopping = ({ path, status }: PipelineJobState): boolean =>
+    status === 'running' && superseded[hashJobPath(path)] === 'stop';
+  if ((run.group.state === 'closed' && run.group.cancelledBy !== null) || allJobs(state).some(isStopping))
+    throw new Rejection('wrongState', 'the jobs of the pipeline are still being cancelled; try again');
   const canReset = levelHas(level, 'resetManualJobs');
   const failed = failedJobs(state).filter((job) => canReset || !includesManualRun(job));
   const selected = new Set(given === null ? failed : given.flatMap((name) => retryableJobs(state, name)));
   for (const { child } of selected) if (child !== null) for (const inner of allJobs(child)) selected.delete(inner);
   const jobs = [...selected];
-  const { superseded: _, ...earlier } = run.decisions;
+  const earlier = withoutSuperseded(run.decisions, given === null ? allJobs(state) : jobs);
   const repeated = withNextGeneration(earlier, jobs, given === null ? {} : { byNameAt: at });
   const withResets = given === null ? withManualJobsReset(repeated, jobs) : repeated;
   const decisions = canReset ? withResets : { retried: withResets.retried, played: withResets.played };
-  const names = new Set(jobs.map(fullName));
+  // A superseded trigger job whose child has passed is not repeated, but the jobs after it run.
+  const released =
+    given === null && run.decisions.superseded ? allJobs(state).filter(({ status }) => status === 'skipped') : [];
+  const names = new Set([...jobs, ...released].map(fullName));
   const again = allJobs(run.state(decisions)).filter((job) => names.has(fullName(job)) && !hasEnded(job.status));
   const starting = given === null ? again.filter((job) => !isManual(job)) : again;
   if (again.length > 0) return { decisions, jobs: starting.map(fullName) };
@@ -102,6 +108,14 @@ export function resetJobs(before: PipelineState, after: PipelineState): readonly
   return allJobs(after).filter(
     (job) => job.resetWith !== null && job.playedWith === null && job.view === null && ended.has(fullName(job)),
   );
+}
+
+/** Ends the supersession of jobs and of their children. */
+function withoutSuperseded({ superseded = {}, ...decisions }: Decisions, jobs: readonly PipelineJobState[]): Decisions {
+  const all = jobs.flatMap((job) => [job, ...(job.child === null ? [] : allJobs(job.child))]);
+  const keys = new Set(all.map(({ path }) => hashJobPath(path)));
+  const rest = Object.entries(superseded).filter(([key]) => !keys.has(key));
+  return rest.length === 0 ? decisions : { ...decisions, superseded: Object.fromEntries(rest) };
 }
 
 function withNextGeneration(

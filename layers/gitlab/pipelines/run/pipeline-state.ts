@@ -60,7 +60,7 @@ export interface Decisions {
    * generation.
    */
   readonly reset?: Readonly<Record<string, Play>>;
-  /** The jobs that a newer commit has cancelled, until the next retry. */
+  /** The jobs that a newer commit has cancelled, until they or the whole pipeline are retried. */
   readonly superseded?: Readonly<Record<string, Superseded>>;
 }
 
@@ -157,9 +157,12 @@ function submittedState(instance: Instance, submitted: SubmittedPipelineJob, fac
   const ofChild = superseded === 'stop' ? { ...facts, isStopped: true } : facts;
   const child = computePipelineState(submitted.child, ofChild, instance);
   const outcome = outcomeOfTrigger(planned, child.status);
-  // A failure stays visible.
-  const isCancelled =
-    superseded !== undefined && hasEnded(outcome.status) && (outcome.status !== 'failed' || outcome.optional);
+  const isSuperseded = ({ path }: PipelineJobState): boolean =>
+    facts.decisions.superseded?.[hashJobPath(path)] !== undefined;
+  const hasSupersededChild = outcome.status === 'canceled' && allJobs(child).some(isSuperseded);
+  // A failure that is not allowed stays visible.
+  const hasEndedWell = hasEnded(outcome.status) && (outcome.status !== 'failed' || outcome.optional);
+  const isCancelled = hasSupersededChild || (superseded !== undefined && hasEndedWell);
   return { ...own, child, ...(isCancelled ? { status: 'canceled', optional: false } : outcome) };
 }
 

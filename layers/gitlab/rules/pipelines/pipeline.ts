@@ -80,7 +80,7 @@ export interface Pipeline extends PipelineSummary, PipelineSubject {
    * run. The controller must then read the group and jobs again, because summaries of an earlier epoch are refused.
    */
   readonly epoch: number;
-  /** The log index at which the epoch has begun. Only the pipelines of events have it, once they have had two epochs. */
+  /** The log index at which a client has last begun an epoch. Only the pipelines of events have it. */
   readonly epochIndex?: number;
   /** Set from level 6 once a user has played or retried one of its jobs. */
   readonly wasPlayed?: true;

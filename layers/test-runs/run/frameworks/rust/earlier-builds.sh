@@ -21,6 +21,8 @@ quorate_print_build_folder() (
   shift
   for _word; do
     shift
+    # The words after `--` are those of a program.
+    [ "$_previous" != -- ] || continue
     case $_previous=$_word in
       =+*) _toolchain=$_word ;;
       --manifest-path=* | --config=*) set -- "$@" "$_previous=$_word" ;;
