@@ -29,7 +29,8 @@ export class Superseder {
           .evaluation()
           .interrupt(earlier, signal)
           .catch((err: unknown) => {
-            if (!(err instanceof Rejection)) throw err;
+            // An error makes the leader repeat this work, which is harmless for the pipelines that are done.
+            if (!(err instanceof Rejection) || err.code === 'tooManyRequests') throw err;
             this.#context.logger.warn({ err, pipeline: earlier.id }, 'a superseded pipeline could not be interrupted');
           });
       }

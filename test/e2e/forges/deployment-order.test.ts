@@ -140,28 +140,33 @@ describe('the deployments of a connected repository', { ...needs('gitea', 'sandb
     });
   });
 
-  it.each(['unsubmitted', 'retried', 'manual'])('never starts for a superseded commit (%s)', async (variant) => {
-    const repo = await connectNew(cluster(), gitea, `superseded-${variant}`, {
-      workflow: { auto_cancel: { on_new_commit: variant === 'unsubmitted' ? 'interruptible' : 'conservative' } },
-      default: { interruptible: true },
-      scan: { script: 'test ! -e slow || sleep 600', allow_failure: variant === 'unsubmitted' },
-      deploy: { stage: 'deploy', script: 'echo deployed', environment: 'production' },
-    });
-    const older = repo.push('release', { slow: '' });
-    await repo.submittedJob(older, 'scan');
-    const latest = async () => (await repo.client.pipelines.list({ commit: older })).items[0]!;
-    if (variant !== 'unsubmitted') {
-      const { id } = await repo.client.pipelines.cancel((await latest()).id);
-      await repo.client.groups.wait(id);
-      const again = variant === 'retried' ? ['pipeline', 'retry', id] : ['repo', 'run', repo.name, 'release'];
-      expect((await repo.quorate([...again, '--detach'])).code).toBe(0);
-      await waitUntil('the pipeline to run', async () => (await latest()).status === 'running' || null);
-    }
-    repo.copy.git('rm', 'slow');
-    expect(await repo.verdictOf(repo.push('release', { reverted: '' }))).toBe('success');
-    await waitUntil('the cancellation', async () => (await latest()).status === 'canceled' || null);
-    expect(await repo.logOf(older)).not.toContain('deployed');
-  });
+  it.each(['unsubmitted', 'retried', 'manual', 'limited'])(
+    'never starts for a superseded commit (%s)',
+    async (variant) => {
+      const repo = await connectNew(cluster(), gitea, `superseded-${variant}`, {
+        workflow: { auto_cancel: { on_new_commit: variant === 'unsubmitted' ? 'interruptible' : 'conservative' } },
+        default: { interruptible: true },
+        scan: { script: 'test ! -e slow || sleep 600', allow_failure: variant === 'unsubmitted' },
+        deploy: { stage: 'deploy', script: 'echo deployed', environment: 'production' },
+      });
+      const older = repo.push('release', { slow: '' });
+      await repo.submittedJob(older, 'scan');
+      const latest = async () => (await repo.client.pipelines.list({ commit: older })).items[0]!;
+      const admin = await cluster().client(...cluster().nodes);
+      if (variant === 'limited') await admin.projects.set('superseded-limited', { limits: { requests: 10 } });
+      else if (variant !== 'unsubmitted') {
+        const { id } = await repo.client.pipelines.cancel((await latest()).id);
+        await repo.client.groups.wait(id);
+        const again = variant === 'retried' ? ['pipeline', 'retry', id] : ['repo', 'run', repo.name, 'release'];
+        expect((await repo.quorate([...again, '--detach'])).code).toBe(0);
+        await waitUntil('the pipeline to run', async () => (await latest()).status === 'running' || null);
+      }
+      repo.copy.git('rm', 'slow');
+      expect(await repo.verdictOf(repo.push('release', { reverted: '' }))).toBe('success');
+      await waitUntil('the cancellation', async () => (await latest()).status === 'canceled' || null);
+      expect(await repo.logOf(older)).not.toContain('deployed');
+    },
+  );
 
   it.each([
     ['conservative', 'conservative'],
