@@ -13,9 +13,7 @@ import { reachableCode, scriptsOfPackage, shapeOf } from './script-steps.ts';
 import { textOfFiles, wholeCommand } from './whole-command.ts';
 
 /** The shim of Cargo does this too, but a script can call Cargo by its path. */
-const BEFORE_CARGO = `${EARLIER_BUILDS}
-quorate_outdate_builds "$_work/project"
-quorate_outdate_builds "$CARGO_TARGET_DIR"`;
+const BEFORE_CARGO = `${EARLIER_BUILDS}\nquorate_outdate_builds "$_work/project"`;
 const ENVIRONMENTS = ['venv', '.venv', 'env'];
 /** Matches jest's flag after its name. Only the long one is recognized elsewhere, as in `npm test -- --onlyFailures`. */
 const ONLY_FAILURES = /\bjest\b[^;&|\n]* -f\b|--only-?failures\b/i;
