@@ -253,9 +253,25 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
         'cache/cargo-target/debug/build/own-0123456789abcdef/out': '',
         'cache/cargo-target/debug/build/own-sys-0123456789abcdef/out': '',
       },
-      script: `QUORATE_TEST_CACHE=$PWD/cache; cd project; quorate_choose_target key 9
+      script: `QUORATE_TEST_CACHE=$PWD/cache; cd project; quorate_choose_target key 9; quorate_find_usual_target
         (quorate_use_target; ls target/debug/build); ls; [ ! -L "$_link" ]`,
       prints: ['own-sys-0123456789abcdef', 'Cargo.toml', 'build.rs'],
+    },
+  ],
+  'frameworks/rust/earlier-builds.sh': [
+    {
+      name: 'outdates a folder at its first use, and at the end if it is outside of the project',
+      files: { 'built/debug/.fingerprint/a/dep-a': '', 'built/debug/a': '' },
+      script: `QUORATE_TEST_STARTS=in; old() { echo "$1: $(find built -type f -mtime +999)"; touch built/debug/.f*/a/*; }
+        quorate_use_builds built; old first; quorate_use_builds built; old second
+        quorate_leave_builds project in/cargo-folders; old end`,
+      prints: ['first: built/debug/.fingerprint/a/dep-a', 'second: ', 'end: built/debug/.fingerprint/a/dep-a'],
+    },
+    {
+      name: 'asks Cargo only with the flags that choose the folder',
+      script: `ask() { printf '{"target_directory":"t","build_directory":"%s"}\\n' "$*"; }
+        quorate_print_build_folder ask +stable run --manifest-path m --release -- --config other`,
+      prints: ['+stable metadata --no-deps --offline --format-version 1 --manifest-path=m'],
     },
   ],
   'frameworks/rust/find-rust.sh': [
@@ -324,7 +340,12 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
   'scripts/hooks.sh': [
     {
       name: 'adds shims for the programs that exist',
-      files: { 'in/shim.sh': '', 'in/shim-entry': '', 'in/context.sh': '' },
+      files: {
+        'in/shim.sh': '',
+        'in/shim-entry': '',
+        'in/context.sh': '',
+        'in/earlier-builds.sh': 'quorate_leave_builds() { :; }',
+      },
       script: 'quorate_create_starts s; quorate_add_shims s env no-such-program; ls s/bin; echo "${PATH%%:*}"',
       prints: ['env', 'WORK/s/bin'],
     },
