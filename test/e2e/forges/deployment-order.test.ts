@@ -162,7 +162,10 @@ describe('the deployments of a connected repository', { ...needs('gitea', 'sandb
         await waitUntil('the pipeline to run', async () => (await latest()).status === 'running' || null);
       }
       repo.copy.git('rm', 'slow');
-      expect(await repo.verdictOf(repo.push('release', { reverted: '' }))).toBe('success');
+      const newer = repo.push('release', { reverted: '' });
+      // Only the forge is asked, because requests with the team's token would use up the project's limit.
+      const hasPassed = async () => (await gitea.statusesOf(repo.name, newer))['quorate'] === 'success' || null;
+      await waitUntil('the newer commit to pass', hasPassed, { timeoutMs: 120_000 });
       await waitUntil('the cancellation', async () => (await latest()).status === 'canceled' || null);
       expect(await repo.logOf(older)).not.toContain('deployed');
     },

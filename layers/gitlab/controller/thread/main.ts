@@ -18,6 +18,9 @@ import { JobLists } from './job-lists.ts';
 /** The limit for all pipelines together, so that their requests do not pile up in the thread that runs consensus. */
 const MAX_CONCURRENT_REQUESTS = 64;
 
+/** How long superseding waits for a project's limit on requests. Beginning again would use up that limit each time. */
+const INTERRUPT_BUSY_MS = 60_000;
+
 const { url, env } = workerData as ThreadData;
 const parent = connectToParent<NodeCalls>();
 const node = parent.remote;
@@ -41,14 +44,14 @@ parent.serve<ThreadCalls>({
   listJobs: (access, page) => lists.page(clientFor(access), access.pipeline, page).catch(rethrow),
   jobDefinition: (access, job) => readJobDefinition(clientFor(access), access.pipeline, job).catch(rethrow),
   decide: (access, action, at) => decide(clientFor(access), access.pipeline, action, at).catch(rethrow),
-  interrupt: (access) => interrupt(clientFor(access), access.pipeline).catch(rethrow),
+  interrupt: (access) => interrupt(clientFor(access, INTERRUPT_BUSY_MS), access.pipeline).catch(rethrow),
 });
 
 /**
- * Returns a client that does not repeat refused requests itself, so that a project over its quota is noticed at once.
+ * Returns a client that by default repeats no refused request, so that a project over its quota is noticed at once.
  */
-function clientFor({ token }: PipelineAccess): QuorateClient {
-  return new QuorateClient({ urls: [url], token, fetch: limited, busyMs: 0, unreachableMs: 0, onWarning() {} });
+function clientFor({ token }: PipelineAccess, busyMs = 0): QuorateClient {
+  return new QuorateClient({ urls: [url], token, fetch: limited, busyMs, unreachableMs: 0, onWarning() {} });
 }
 
 /** Rethrows an error as a rejection or a fault, because only these keep their kind on the way to the main thread. */
