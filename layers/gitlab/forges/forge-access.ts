@@ -73,7 +73,7 @@ export class ForgeAccess {
   }
 }
 
-/** A pause shows that only a limit was reached, and a status may be refused because its commit is gone. */
+/** Returns whether a forge refuses the token itself, rather than for a rate limit or for a commit that is gone. */
 function refusesToken(activity: ForgeActivity, { status, pauseMs }: OutsideFailure): boolean {
   return pauseMs === 0 && (status === 401 || status === 403 || (status === 404 && activity === 'reading'));
 }
