@@ -62,8 +62,7 @@ export interface Circumstances extends Pick<BatchSelection, 'repeats'> {
   readonly neighbours: readonly Task[] | null;
 }
 
-/** The retries of a run besides one for each test, which a broken worker can use up because it fails fast. */
-const SPARE_RETRIES = 100;
+const MIN_TOTAL_RETRIES = 100;
 
 /** A worker in which this many tasks have failed may be broken, as when its database is down. */
 const SUSPECT_FAILURES = 3;
@@ -84,6 +83,8 @@ export class PoolQueue {
   /** The number of failed runs of tasks in each worker. */
   readonly #failures = new Map<string, number>();
   #retriesLeft: number;
+  /** The workers of the pool when one last requested a batch. */
+  #joined: readonly WorkerPlace[] = [];
   /** The types of devices that the run can get in this pool. */
   deviceTypes: readonly string[] = [];
 
@@ -99,7 +100,7 @@ export class PoolQueue {
     });
     this.#tasks = ranked.sort((a, b) => a.rank - b.rank).map(({ task }) => task);
     this.estimates = new Estimates(this.members, options.startupMs);
-    this.#retriesLeft = totalRetries ?? tests.length + SPARE_RETRIES;
+    this.#retriesLeft = totalRetries ?? Math.max(tests.length, MIN_TOTAL_RETRIES);
   }
 
   /** All tests, in the order of the list. */
@@ -148,6 +149,7 @@ export class PoolQueue {
    */
   takeBatch(demand: BatchDemand): BatchSelection | null {
     const { worker, joined, awaitsWorker, deviceType, ...others } = demand;
+    this.#joined = joined;
     const fits = (task: Task): boolean => {
       const { suits, failedOn, uncompletedOn } = task;
       if (suits.size > 0 && [...suits.values()].includes(false))
@@ -232,7 +234,7 @@ export class PoolQueue {
     const isFailing = this.#isFailing(task) || failingInTurns(task.members, this.#options).length > 0;
     if (dropsUnneeded && isFailing === (passes === 'all')) task.queued = 0;
     if (task.queued + task.batched > 0) return;
-    if (!isFailing || passes === 'all' || task.retries >= retries || this.#retriesLeft === 0)
+    if (!isFailing || passes === 'all' || task.retries >= retries || !this.#canAffordRetry(task))
       return this.#detachUnreached(task);
     this.#retriesLeft -= 1;
     task.retries += 1;
@@ -343,6 +345,19 @@ export class PoolQueue {
       (this.#isSuspect(id) ? DOUBTS.suspectWorker : 0) +
       (failedOn.has(machine) ? DOUBTS.failedOnMachine : 0) +
       (failedIn.has(id) ? DOUBTS.failedInWorker : 0)
+    );
+  }
+
+  /**
+   * Returns whether the run has a retry left for a task. Broken workers fail fast, so they can use up the default number.
+   * A task that has failed only in suspect workers therefore still gets its retry, as long as another worker seems sound.
+   */
+  #canAffordRetry({ failedIn }: Task): boolean {
+    if (this.#retriesLeft > 0) return true;
+    return (
+      this.#options.totalRetries === null &&
+      failedIn.values().every((id) => this.#isSuspect(id)) &&
+      this.#joined.some(({ id }) => !this.#isSuspect(id))
     );
   }
 

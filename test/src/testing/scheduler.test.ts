@@ -292,6 +292,22 @@ describe('a test that fails', () => {
     expect(scheduler.next(first, 2)?.tests).toHaveLength(1);
   });
 
+  it('has no retry beyond the default number if tests fail in all workers', () => {
+    const tests = Array.from({ length: 120 }, (_, at) => ({ id: `${at}`, suite: 'S', name: `${at}`, group: `${at}` }));
+    const scheduler = new Scheduler({ tests, retries: 2, batching: fixedSize({ size: 10 }) });
+    const workers = Array.from('ab', (machine) => ({ id: machine, machine, pool: '' }));
+    for (const worker of workers) scheduler.join(worker);
+    let runs = 0;
+    for (let round = 0; scheduler.open() > 0 && round < 10_000; round++) {
+      const batch = scheduler.next(workers[round % workers.length]!, 0);
+      if (batch === null) continue;
+      runs += batch.tests.length;
+      const results = new Map(batch.tests.map(({ id }) => [id, { ms: 1, cases: [one(id, 'failed')] }]));
+      scheduler.finish(batch, { end: 'exited', results }, 1);
+    }
+    expect([scheduler.conclusion(), runs]).toEqual(['failed', 2 * tests.length]);
+  });
+
   it.each(['aaaa', 'abcd', 'abba'])('passes although two workers on the machines %s are broken', (machines) => {
     const broken = 2;
     const tests = Array.from({ length: 300 }, (_, at) => ({ id: `${at}`, suite: 'S', name: `${at}`, group: `${at}` }));
