@@ -80,11 +80,11 @@ export class PoolQueue {
    * first.
    */
   readonly #parts: BatchSelection[] = [];
-  /** The number of failed runs of tasks in each worker. */
+  /** The number of failed runs of tasks in each worker, without those that the quarantine excuses. */
   readonly #failures = new Map<string, number>();
   #retriesLeft: number;
   /** The workers of the pool when one last requested a batch. */
-  #joined: readonly WorkerPlace[] = [];
+  #pool: Pick<BatchDemand, 'joined' | 'awaitsWorker'> = { joined: [], awaitsWorker: false };
   /** The types of devices that the run can get in this pool. */
   deviceTypes: readonly string[] = [];
 
@@ -149,7 +149,7 @@ export class PoolQueue {
    */
   takeBatch(demand: BatchDemand): BatchSelection | null {
     const { worker, joined, awaitsWorker, deviceType, ...others } = demand;
-    this.#joined = joined;
+    this.#pool = { joined, awaitsWorker };
     const fits = (task: Task): boolean => {
       const { suits, failedOn, uncompletedOn } = task;
       if (suits.size > 0 && [...suits.values()].includes(false))
@@ -228,13 +228,13 @@ export class PoolQueue {
     if (hasFailed) {
       task.failedOn.add(machine);
       task.failedIn.add(workerId);
-      this.#failures.set(workerId, (this.#failures.get(workerId) ?? 0) + 1);
+      if (this.#isFailing(task)) this.#failures.set(workerId, (this.#failures.get(workerId) ?? 0) + 1);
     }
     if (hasFailed && neighbours !== null && neighbours.length > 1) task.neighbours ??= neighbours;
     const isFailing = this.#isFailing(task) || failingInTurns(task.members, this.#options).length > 0;
     if (dropsUnneeded && isFailing === (passes === 'all')) task.queued = 0;
     if (task.queued + task.batched > 0) return;
-    if (!isFailing || passes === 'all' || task.retries >= retries || !this.#canAffordRetry(task))
+    if (!isFailing || passes === 'all' || task.retries >= retries || !this.#hasRetryLeft())
       return this.#detachUnreached(task);
     this.#retriesLeft -= 1;
     task.retries += 1;
@@ -349,16 +349,14 @@ export class PoolQueue {
   }
 
   /**
-   * Returns whether the run has a retry left for a task. Broken workers fail fast, so they can use up the default number.
-   * A task that has failed only in suspect workers therefore still gets its retry, as long as another worker seems sound.
+   * Broken workers fail fast, so they can use up the default number of retries. That number therefore counts only once
+   * all workers are suspect, which shows that the fault is in the suite.
    */
-  #canAffordRetry({ failedIn }: Task): boolean {
+  #hasRetryLeft(): boolean {
     if (this.#retriesLeft > 0) return true;
-    return (
-      this.#options.totalRetries === null &&
-      failedIn.values().every((id) => this.#isSuspect(id)) &&
-      this.#joined.some(({ id }) => !this.#isSuspect(id))
-    );
+    if (this.#options.totalRetries !== null) return false;
+    const { joined, awaitsWorker } = this.#pool;
+    return awaitsWorker || joined.some(({ id }) => !this.#isSuspect(id));
   }
 
   #isSuspect(workerId: string): boolean {

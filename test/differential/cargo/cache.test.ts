@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { globSync, utimesSync } from 'node:fs';
+import { existsSync, globSync, utimesSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -15,6 +15,8 @@ const ONCE = `fn main() {
   std::fs::create_dir(out.join("generated")).unwrap();
   println!("cargo:rerun-if-changed=build.rs");
 }`;
+
+const CARGO_FOLDER = process.env['PATH']!.split(':').find((folder) => existsSync(join(folder, 'cargo')));
 
 describe('with Cargo', needs('cargo'), () => {
   it('never tests the code or the paths of an earlier run', { timeout: 300_000 }, async () => {
@@ -41,6 +43,7 @@ describe('with Cargo', needs('cargo'), () => {
       folder: 'target',
       command: ['cargo', 'test', '--manifest-path=app/Cargo.toml'],
     },
+    { name: 'the target of `-m`', folder: 'target', command: ['cargo', 'test', '-m', 'app/Cargo.toml'] },
   ])('starts the current program in $name', { timeout: 300_000 }, async ({ folder, command, isBuilt }) => {
     const root = command.length > 2 ? 'app/' : '';
     const project = await projectFolder({
@@ -67,6 +70,7 @@ describe('with Cargo', needs('cargo'), () => {
     ['cargo test >log', 'CARGO_TARGET_DIR'],
     ['cargo test && true', 'CARGO_BUILD_BUILD_DIR'],
     ['cd src && cargo test --manifest-path ../Cargo.toml --color=never >log', 'CARGO_BUILD_BUILD_DIR'],
+    [`export PATH="${CARGO_FOLDER}:$PATH"; cargo test`, 'CARGO_TARGET_DIR'],
   ])('shares no paths with another copy in `%s`, with %s outside', { timeout: 300_000 }, async (run, variable) => {
     const project = await projectFolder({ ...WITH_PATHS, run });
     const cache = (await projectFolder({})).path;
@@ -79,6 +83,16 @@ describe('with Cargo', needs('cargo'), () => {
     const { code, stdout, stderr } = await startHere(args, env).ended;
     expect(code, stdout + stderr).toBe(0);
     runAlone();
+  });
+
+  it('leaves no paths of the copy in an outside folder after a retry', { timeout: 300_000 }, async () => {
+    const project = await projectFolder({ ...WITH_PATHS, run: 'cargo build --tests && false' });
+    const cache = (await projectFolder({})).path;
+    const target = { CARGO_TARGET_DIR: join(cache, 'target') };
+    const env = { PATH: process.env['PATH']!, HOME: homedir(), XDG_CACHE_HOME: cache, ...target };
+    const args = ['test', '-C', project.path, '--local', '--no-history', '--retries', '1', '--', 'sh', 'run'];
+    expect((await startHere(args, env).ended).code).toBe(1);
+    execFileSync('cargo', ['test', '-q'], { cwd: project.path, env: { ...process.env, ...target } });
   });
 
   it('does not retry with the tests that were uploaded', { timeout: 300_000 }, async () => {

@@ -204,10 +204,11 @@ export class ScriptRun implements AsyncDisposable {
   }
 
   /**
-   * Runs a further attempt without intercepting any start. It needs the hooks to learn whether a framework has failed.
+   * Runs a further attempt without intercepting any start. It needs the hooks to learn whether a framework has failed,
+   * and for Cargo.
    */
   #runWhole(copy: CopyWorkspace, step: TestStep, folder: string, control: StepControl): Promise<FinishedStep> {
-    if (!this.#hasRefusals) return copy.run(step, folder, control);
+    if (!this.#hasRefusals && !this.#options.script.mayUseCargo) return copy.run(step, folder, control);
     const script: InterceptedScript = new InterceptedScript(copy, (start) => script.answer(start, 'run'));
     return script.run(step, folder, control);
   }

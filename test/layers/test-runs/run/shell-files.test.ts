@@ -257,6 +257,13 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
         (quorate_use_target; ls target/debug/build); ls; [ ! -L "$_link" ]`,
       prints: ['own-sys-0123456789abcdef', 'Cargo.toml', 'build.rs'],
     },
+    {
+      name: 'takes a folder behind a link for one outside of the project',
+      files: { 'project/a': '', 'outside/a': '', cargo: 'echo "\\"target_directory\\":\\"$CARGO_TARGET_DIR\\""' },
+      script: `chmod +x cargo; PATH=$PWD:$PATH; ln -s ../outside project/link
+        for name in new/ci link/ci; do quorate_find_usual_target "$PWD/project/$name"; echo "$name:$_usual"; done`,
+      prints: ['new/ci:WORK/project/new/ci', 'link/ci:'],
+    },
   ],
   'frameworks/rust/earlier-builds.sh': [
     {
@@ -272,6 +279,12 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
       script: `ask() { printf '{"target_directory":"t","build_directory":"%s"}\\n' "$*"; }
         quorate_print_build_folder ask +stable run --manifest-path m --release -- --config other`,
       prints: ['+stable metadata --no-deps --offline --format-version 1 --manifest-path=m'],
+    },
+    {
+      name: 'leaves the times of sources alone',
+      files: { 'built/src/fingerprint/dep-graph.c': '', 'built/debug/build/a/1/fingerprint/dep-a': '' },
+      script: 'quorate_outdate_builds built; find built -type f -mtime +999',
+      prints: ['built/debug/build/a/1/fingerprint/dep-a'],
     },
   ],
   'frameworks/rust/find-rust.sh': [

@@ -6,14 +6,16 @@ import { commandText, findProgram, shellWords } from '../common/invocation.ts';
 import { expectingOwnBuilds } from '../cpp/ctest.ts';
 import { observingRSpec } from '../ruby/rspec.ts';
 import { findLaunchers, findLaunchersOfProject } from './find-launchers.ts';
-import { EARLIER_BUILDS } from '../rust/cargo.ts';
+import { EARLIER_BUILDS, FIND_RUST } from '../rust/cargo.ts';
 import { MAKEFILES } from './makefile.ts';
 import { mayObserveRuby, observingRuby } from './observe-ruby.ts';
 import { reachableCode, scriptsOfPackage, shapeOf } from './script-steps.ts';
 import { textOfFiles, wholeCommand } from './whole-command.ts';
 
-/** The shim of Cargo does this too, but a script can call Cargo by its path. */
-const BEFORE_CARGO = `${EARLIER_BUILDS}\nquorate_outdate_builds "$_work/project"`;
+/** Outdates the usual builds for a script that bypasses the shim of Cargo, such as one that extends `PATH`. */
+const BEFORE_CARGO = `${EARLIER_BUILDS}
+quorate_outdate_builds "$_work/project"
+quorate_use_builds "$(${FIND_RUST}\nquorate_print_build_folder cargo)"`;
 const ENVIRONMENTS = ['venv', '.venv', 'env'];
 /** Matches jest's flag after its name. Only the long one is recognized elsewhere, as in `npm test -- --onlyFailures`. */
 const ONLY_FAILURES = /\bjest\b[^;&|\n]* -f\b|--only-?failures\b/i;
@@ -45,6 +47,7 @@ export function scriptFramework(request: FrameworkRequest, detect: Script['detec
       detect,
       hasOtherSteps,
       lastStart,
+      mayUseCargo,
       rereadsFailures: text.includes('jest') && ONLY_FAILURES.test(text),
     },
     // Workers get a virtual environment only if the command uses it.

@@ -217,6 +217,8 @@ export interface Script {
   readonly hasOtherSteps: boolean;
   /** Whether the script may ask jest for the failures of an earlier start, which only one worker would know. */
   readonly rereadsFailures: boolean;
+  /** Whether the script may call Cargo, whose builds the hooks keep apart from those of other copies. */
+  readonly mayUseCargo: boolean;
   /** The command of the framework in the script's folder after which nothing follows, or null if none is known. */
   readonly lastStart: string | null;
   /**

@@ -5,12 +5,12 @@
 # command's `--target-dir` and `--manifest-path`.
 quorate_prepare_target() {
   export CARGO_TERM_COLOR=never
+  quorate_find_usual_target "$3" "$4"
   if quorate_shares_target "$3"; then
     # The shim has outdated the earlier builds there.
     [ -z "$3" ] || export CARGO_TARGET_DIR="$3"
     return
   fi
-  quorate_find_usual_target "$3" "$4"
   _link=
   _original=$_work/cargo-original$_usual
   _copy=$_work/cargo-copy$_usual
@@ -27,12 +27,15 @@ quorate_set_usual_target_aside() {
   [ -d "$_copy" ] || { rm -rf "$_copy.part" && cp -RPp "$_original" "$_copy.part" && mv "$_copy.part" "$_copy"; } || exit
 }
 
-# `quorate_find_usual_target NAMED MANIFEST` sets `$_usual` to the folder in which Cargo would build, if the project has it.
+# `quorate_find_usual_target NAMED MANIFEST` sets `$_usual` to the folder in which Cargo would build, if that is inside
+# the project. A link among its parents may lead to the user's own files.
 quorate_find_usual_target() {
   _usual=$(env ${1:+"CARGO_TARGET_DIR=$1"} cargo metadata --no-deps --offline --format-version 1 \
     ${2:+--manifest-path "$2"} 2>/dev/null </dev/null | sed -n 's/.*"target_directory":"\([^"\]*\)".*/\1/p')
   [ -n "$_usual" ] || [ ! -f Cargo.toml ] || _usual=$(pwd -P)/target
-  case $_usual in
+  _parent=${_usual%/*}
+  until [ -d "$_parent/" ]; do _parent=${_parent%/*}; done
+  case $(cd "$_parent/" && pwd -P)/ in
     "$(cd "$_work/project" && pwd -P)"/*) ;;
     *) _usual= ;;
   esac
@@ -42,7 +45,10 @@ quorate_find_usual_target() {
 quorate_shares_target() {
   case $QUORATE_TEST_IN_PLACE in
     followed) true ;;
-    last) [ -n "$1$CARGO_TARGET_DIR$CARGO_BUILD_TARGET_DIR$(find "$_work/project" -name .cargo-lock)" ] ;;
+    last)
+      [ -z "$_usual" ] ||
+        [ -n "$1$CARGO_TARGET_DIR$CARGO_BUILD_TARGET_DIR$(find "$_work/project" -name .cargo-lock)" ]
+      ;;
     *) false ;;
   esac
 }
@@ -62,6 +68,9 @@ quorate_choose_target() {
 # machine, the later one chooses another name.
 quorate_choose_cached_target() {
   _link=/tmp/quorate-cargo-$(tr -cd 0-9 2>/dev/null <"$QUORATE_TEST_CACHE/cargo-link")
+  # A step that was killed has left its link.
+  # shellcheck disable=SC3013 # dash, bash and BusyBox have `-ef`.
+  [ ! "$_link" -ef "$_work" ] || rm "$_link"
   if [ -e "$_link" ] || ! ln -sn "$_work" "$_link" 2>/dev/null; then
     _link=/tmp/quorate-cargo-$(echo "$$$(date +%s)" | tee "$QUORATE_TEST_CACHE/cargo-link")
     [ ! -e "$_link" ] || exit

@@ -2,10 +2,12 @@
 # that copy, and its times say nothing about these sources. So a script outdates each build folder before its first use.
 # It does that again at its end if the folder is outside of the project, where it serves the user and other runs.
 
-# `quorate_outdate_builds FOLDER` makes Cargo compile the project's own crates again. The programs keep their times.
+# `quorate_outdate_builds FOLDER` makes Cargo compile all crates again that have sources outside of its registry, which
+# includes generated ones. The programs keep their times.
 quorate_outdate_builds() {
   [ ! -d "$1" ] || TZ=UTC find "$1/" \( -name .git -o -name node_modules \) -prune -o \
-    -path '*fingerprint/*' -name 'dep-*' -type f -exec touch -t 197001010000 {} + || :
+    \( -path '*/.fingerprint/*/dep-*' -o -path '*/build/*/fingerprint/dep-*' \) -type f \
+    -exec touch -t 197001010000 {} + || :
 } 2>/dev/null
 
 # `quorate_use_builds FOLDER` outdates a folder, unless the script has used it before.
@@ -26,10 +28,11 @@ quorate_print_build_folder() (
     case $_previous=$_word in
       =+*) _toolchain=$_word ;;
       --manifest-path=* | --config=*) set -- "$@" "$_previous=$_word" ;;
+      -m=*) set -- "$@" "--manifest-path=$_word" ;;
       --target-dir=*) export CARGO_TARGET_DIR="$_word" ;;
       *)
         case $_word in
-          --manifest-path=* | --config=*) set -- "$@" "$_word" ;;
+          --manifest-path=* | -m?*.toml | --config=*) set -- "$@" "$_word" ;;
           --target-dir=*) export CARGO_TARGET_DIR="${_word#*=}" ;;
         esac
         ;;
