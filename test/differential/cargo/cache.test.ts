@@ -85,6 +85,26 @@ describe('with Cargo', needs('cargo'), () => {
     runAlone();
   });
 
+  it.each([null, 'CARGO_TARGET_DIR'])(
+    'tests a subfolder for Python, with %s outside',
+    { timeout: 300_000 },
+    async (variable) => {
+      const crate = Object.entries(WITH_PATHS).map(([path, text]) => [`rust/two/${path}`, text]);
+      const script = 'import subprocess; subprocess.run(["cargo", "test"], cwd="rust/two", check=True)';
+      const project = await projectFolder({ ...Object.fromEntries(crate), 'run.py': script });
+      const cache = (await projectFolder({})).path;
+      const target = variable === null ? {} : { [variable]: join(cache, 'target') };
+      const runAlone = () =>
+        execFileSync('python3', ['run.py'], { cwd: project.path, env: { ...process.env, ...target }, stdio: 'pipe' });
+      runAlone();
+      const env = { PATH: process.env['PATH']!, HOME: homedir(), XDG_CACHE_HOME: cache, ...target };
+      const args = ['test', '-C', project.path, '--local', '--no-history', '--retries', '0', '--', 'python3', 'run.py'];
+      const { code, stdout, stderr } = await startHere(args, env).ended;
+      expect(code, stdout + stderr).toBe(0);
+      runAlone();
+    },
+  );
+
   it('leaves no paths of the copy in an outside folder after a retry', { timeout: 300_000 }, async () => {
     const project = await projectFolder({ ...WITH_PATHS, run: 'cargo build --tests && false' });
     const cache = (await projectFolder({})).path;

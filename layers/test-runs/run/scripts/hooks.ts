@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { shellCode } from '../../../../src/base/shell-code.ts';
 import { quote } from '../../../../src/base/text.ts';
 import type { TestStep } from '../frameworks/common/framework.ts';
-import { EARLIER_BUILDS } from '../frameworks/rust/cargo.ts';
+import { EARLIER_BUILDS } from '../frameworks/rust/earlier-builds.ts';
 import { PROJECT } from '../project/project-files.ts';
 
 // The worker's side of running a script. A hook notices each start of a framework, and calls ask.sh. ask.sh saves the

@@ -6,16 +6,12 @@ import { commandText, findProgram, shellWords } from '../common/invocation.ts';
 import { expectingOwnBuilds } from '../cpp/ctest.ts';
 import { observingRSpec } from '../ruby/rspec.ts';
 import { findLaunchers, findLaunchersOfProject } from './find-launchers.ts';
-import { EARLIER_BUILDS, FIND_RUST } from '../rust/cargo.ts';
+import { findWorkspaces, outdatingBuilds } from '../rust/earlier-builds.ts';
 import { MAKEFILES } from './makefile.ts';
 import { mayObserveRuby, observingRuby } from './observe-ruby.ts';
 import { reachableCode, scriptsOfPackage, shapeOf } from './script-steps.ts';
 import { textOfFiles, wholeCommand } from './whole-command.ts';
 
-/** Outdates the usual builds for a script that bypasses the shim of Cargo, such as one that extends `PATH`. */
-const BEFORE_CARGO = `${EARLIER_BUILDS}
-quorate_outdate_builds "$_work/project"
-quorate_use_builds "$(${FIND_RUST}\nquorate_print_build_folder cargo)"`;
 const ENVIRONMENTS = ['venv', '.venv', 'env'];
 /** Matches jest's flag after its name. Only the long one is recognized elsewhere, as in `npm test -- --onlyFailures`. */
 const ONLY_FAILURES = /\bjest\b[^;&|\n]* -f\b|--only-?failures\b/i;
@@ -32,12 +28,15 @@ export function scriptFramework(request: FrameworkRequest, detect: Script['detec
   const text = `${source}\n${code}`;
   const whole = wholeCommand({ id, script: shellWords(command), source, code, folder }, null);
   const observesRuby = mayObserveRuby(folder, text);
-  const mayUseCargo = /\bcargo\b/i.test(text) || existsSync(join(folder, 'Cargo.toml'));
+  const workspaces = findWorkspaces(folder);
+  const mayUseCargo = /\bcargo\b/i.test(text) || workspaces.length > 0;
   const framework: Framework = {
     ...whole,
     run(tests) {
       const own = whole.run(tests);
-      const step = mayUseCargo ? { ...own, script: `${BEFORE_CARGO}\n${own.script}` } : own;
+      const step = mayUseCargo
+        ? { ...own, script: `${outdatingBuilds(workspaces.length > 0 ? workspaces : ['.'])}\n${own.script}` }
+        : own;
       // shim.sh loads this observer into an RSpec that runs by itself.
       const withRSpec = { ...step, files: { ...step.files, ...observingRSpec(id) } };
       return observesRuby ? observingRuby(withRSpec) : withRSpec;

@@ -10,8 +10,6 @@ import { lastFlagValue } from '../common/invocation.ts';
 
 /** A script that finds Cargo and the toolchains. */
 export const FIND_RUST = shellCode(readFileSync(new URL('./find-rust.sh', import.meta.url), 'utf8'));
-/** The functions with which a script keeps Cargo from using what was built for another copy. */
-export const EARLIER_BUILDS = shellCode(readFileSync(new URL('./earlier-builds.sh', import.meta.url), 'utf8'));
 const FUNCTIONS = shellCode(readFileSync(new URL('./cargo.sh', import.meta.url), 'utf8'));
 
 /** The values with which insta, expect-test, trybuild, trycmd, snapbox and goldenfile write their expected results. */
