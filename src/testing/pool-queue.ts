@@ -4,6 +4,7 @@ import { Estimates } from './estimates.ts';
 import { failingInTurns } from './hidden-failures.ts';
 import type { Conclusion } from './report.ts';
 import type { Strategies } from './strategies.ts';
+import { SuspectWorkers } from './suspect-workers.ts';
 import {
   isWorthRecording,
   membersForRecheck,
@@ -64,11 +65,20 @@ export interface Circumstances extends Pick<BatchSelection, 'repeats'> {
 
 const MIN_TOTAL_RETRIES = 100;
 
-/** A worker in which this many tasks have failed may be broken, as when its database is down. */
-const SUSPECT_FAILURES = 3;
-
 /** The reasons against giving a retry to a worker. Each outweighs all those before it. */
-const DOUBTS = { suspectWorker: 1, failedOnMachine: 2, failedInWorker: 4 } as const;
+const DOUBTS = { suspectWorker: 1, failedOnMachine: 2, failedInWorker: 4, suspectAgain: 8 } as const;
+
+/** Returns the sum of the `DOUBTS` about the retry of a task in a worker. */
+function doubtAbout({ id, machine }: WorkerPlace, { failedIn, failedOn }: Task, suspects: ReadonlySet<string>): number {
+  // A flaky test that has failed in the only sound worker must not spend all its retries in broken ones.
+  const hasTriedBoth = !failedIn.isDisjointFrom(suspects) && !failedIn.isSubsetOf(suspects);
+  const suspicion = hasTriedBoth ? DOUBTS.suspectAgain : DOUBTS.suspectWorker;
+  return (
+    (suspects.has(id) ? suspicion : 0) +
+    (failedOn.has(machine) ? DOUBTS.failedOnMachine : 0) +
+    (failedIn.has(id) ? DOUBTS.failedInWorker : 0)
+  );
+}
 
 /** Tracks which tests of a pool still have to run, and how often. */
 export class PoolQueue {
@@ -80,11 +90,8 @@ export class PoolQueue {
    * first.
    */
   readonly #parts: BatchSelection[] = [];
-  /** The number of failed runs of tasks in each worker, without those that the quarantine excuses. */
-  readonly #failures = new Map<string, number>();
+  readonly #suspects = new SuspectWorkers();
   #retriesLeft: number;
-  /** The workers of the pool when one last requested a batch. */
-  #pool: Pick<BatchDemand, 'joined' | 'awaitsWorker'> = { joined: [], awaitsWorker: false };
   /** The types of devices that the run can get in this pool. */
   deviceTypes: readonly string[] = [];
 
@@ -149,7 +156,11 @@ export class PoolQueue {
    */
   takeBatch(demand: BatchDemand): BatchSelection | null {
     const { worker, joined, awaitsWorker, deviceType, ...others } = demand;
-    this.#pool = { joined, awaitsWorker };
+    this.#suspects.setPool(
+      joined.map(({ id }) => id),
+      awaitsWorker,
+    );
+    const suspects = this.#suspects.find();
     const fits = (task: Task): boolean => {
       const { suits, failedOn, uncompletedOn } = task;
       if (suits.size > 0 && [...suits.values()].includes(false))
@@ -158,9 +169,9 @@ export class PoolQueue {
       if (uncompletedOn.includes(worker.id))
         return !awaitsWorker && joined.every(({ id }) => uncompletedOn.includes(id));
       if (uncompletedOn.length > 0 || failedOn.size === 0) return true;
-      const doubt = this.#doubtAbout(worker, task);
-      if (awaitsWorker && (doubt >= DOUBTS.failedInWorker || this.#isSuspect(worker.id))) return false;
-      return joined.every((other) => this.#doubtAbout(other, task) >= doubt);
+      const doubt = doubtAbout(worker, task, suspects);
+      if (awaitsWorker && (doubt >= DOUBTS.failedInWorker || suspects.has(worker.id))) return false;
+      return joined.every((other) => doubtAbout(other, task, suspects) >= doubt);
     };
     const part = this.#parts.findLastIndex(({ tasks }) => tasks.some(fits));
     if (part !== -1) return this.#parts.splice(part, 1)[0] ?? null;
@@ -228,8 +239,9 @@ export class PoolQueue {
     if (hasFailed) {
       task.failedOn.add(machine);
       task.failedIn.add(workerId);
-      if (this.#isFailing(task)) this.#failures.set(workerId, (this.#failures.get(workerId) ?? 0) + 1);
     }
+    // Failures that the quarantine excuses say nothing about the worker.
+    this.#suspects.recordRun(workerId, hasFailed && this.#isFailing(task));
     if (hasFailed && neighbours !== null && neighbours.length > 1) task.neighbours ??= neighbours;
     const isFailing = this.#isFailing(task) || failingInTurns(task.members, this.#options).length > 0;
     if (dropsUnneeded && isFailing === (passes === 'all')) task.queued = 0;
@@ -339,28 +351,9 @@ export class PoolQueue {
     });
   }
 
-  /** Returns the sum of the `DOUBTS` about the retry of a task in a worker. */
-  #doubtAbout({ id, machine }: WorkerPlace, { failedIn, failedOn }: Task): number {
-    return (
-      (this.#isSuspect(id) ? DOUBTS.suspectWorker : 0) +
-      (failedOn.has(machine) ? DOUBTS.failedOnMachine : 0) +
-      (failedIn.has(id) ? DOUBTS.failedInWorker : 0)
-    );
-  }
-
-  /**
-   * Broken workers fail fast, so they can use up the default number of retries. That number therefore counts only once
-   * all workers are suspect, which shows that the fault is in the suite.
-   */
+  /** Broken workers fail fast, and could use up the retries. So the default limit does not apply while one is suspect. */
   #hasRetryLeft(): boolean {
-    if (this.#retriesLeft > 0) return true;
-    if (this.#options.totalRetries !== null) return false;
-    const { joined, awaitsWorker } = this.#pool;
-    return awaitsWorker || joined.some(({ id }) => !this.#isSuspect(id));
-  }
-
-  #isSuspect(workerId: string): boolean {
-    return (this.#failures.get(workerId) ?? 0) >= SUSPECT_FAILURES;
+    return this.#retriesLeft > 0 || (this.#options.totalRetries === null && this.#suspects.find().size > 0);
   }
 
   /** Keeps the results of the steps that have passed after the last failure of a unit, so that a retry leaves them out. */

@@ -105,6 +105,24 @@ describe('with Cargo', needs('cargo'), () => {
     },
   );
 
+  it.each(['ln -s "$SAVED" target', 'cp -Rp "$SAVED" target'])(
+    'does not test what `%s` restores',
+    { timeout: 300_000 },
+    async (restore) => {
+      const project = await projectFolder({
+        ...WITH_PATHS,
+        run: `cargo --version && ${restore} && cargo test && true`,
+      });
+      const cache = (await projectFolder({})).path;
+      const saved = join(cache, 'target');
+      execFileSync('cargo', ['test', '-q', '--target-dir', saved], { cwd: project.path });
+      const env = { PATH: process.env['PATH']!, HOME: homedir(), XDG_CACHE_HOME: cache, SAVED: saved };
+      const args = ['test', '-C', project.path, '--local', '--no-history', '--retries', '0', '--', 'sh', 'run'];
+      const { code, stdout, stderr } = await startHere(args, env).ended;
+      expect(code, stdout + stderr).toBe(0);
+    },
+  );
+
   it('leaves no paths of the copy in an outside folder after a retry', { timeout: 300_000 }, async () => {
     const project = await projectFolder({ ...WITH_PATHS, run: 'cargo build --tests && false' });
     const cache = (await projectFolder({})).path;

@@ -308,16 +308,24 @@ describe('a test that fails', () => {
     expect([scheduler.conclusion(), runs]).toEqual(['failed', 2 * tests.length]);
   });
 
-  it.each(['aaaa', 'abcd', 'abba'])('passes although two workers on the machines %s are broken', (machines) => {
+  it.each([
+    ['aaaa', 0],
+    ['abcd', 0],
+    ['abba', 0],
+    ['aaa', 3],
+    ['abc', 3],
+  ])('passes although two workers on the machines %s are broken, with %i flaky tests', (machines, flaky) => {
     const broken = 2;
     const tests = Array.from({ length: 300 }, (_, at) => ({ id: `${at}`, suite: 'S', name: `${at}`, group: `${at}` }));
     const scheduler = new Scheduler({ tests, retries: 2, batching: fixedSize({ size: 10 }) });
     const workers = Array.from(machines, (machine, at) => ({ id: `${at}`, machine, pool: '' }));
     for (const worker of workers) scheduler.join(worker);
+    // The first batch has used up its retries in the broken workers, so later tests are the flaky ones.
+    const flakyIds = new Set(tests.slice(20, 20 + flaky).map(({ id }) => id));
     const runBatch = (at: number) => {
       const batch = scheduler.next(workers[at]!, 0);
-      const status = at < broken ? 'failed' : 'passed';
-      const results = new Map(batch?.tests.map(({ id }) => [id, { ms: 1, cases: [one(id, status)] }]));
+      const status = (id: string) => (at < broken || flakyIds.delete(id) ? 'failed' : 'passed');
+      const results = new Map(batch?.tests.map(({ id }) => [id, { ms: 1, cases: [one(id, status(id))] }]));
       if (batch !== null) scheduler.finish(batch, { end: 'exited', results }, 1);
     };
     for (let round = 1; scheduler.open() > 0 && round < 10_000; round++)

@@ -267,9 +267,10 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
   ],
   'frameworks/rust/earlier-builds.sh': [
     {
-      name: 'outdates a folder at its first use, and at the end if it is outside of the project',
-      files: { 'built/debug/.fingerprint/a/dep-a': '', 'built/debug/a': '' },
-      script: `QUORATE_TEST_STARTS=in; old() { echo "$1: $(find built -type f -mtime +999)"; touch built/debug/.f*/a/*; }
+      name: 'outdates what is older than the script, and all at the end if it is outside of the project',
+      files: { 'built/debug/.fingerprint/a/dep-a': '', 'built/debug/a': '', 'in/context': '' },
+      script: `QUORATE_TEST_STARTS=in; old() { echo "$1: $(find built -type f -mtime +9999)"; touch built/debug/.f*/a/*; }
+        touch -t 201901010000 built/debug/.f*/a/*; touch -t 202001010000 in/context
         quorate_use_builds built; old first; quorate_use_builds built; old second
         quorate_leave_builds project in/cargo-folders; old end`,
       prints: ['first: built/debug/.fingerprint/a/dep-a', 'second: ', 'end: built/debug/.fingerprint/a/dep-a'],

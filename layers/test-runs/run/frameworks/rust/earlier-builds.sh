@@ -1,20 +1,21 @@
 # Cargo finds its earlier builds current by their times. One that was made for another copy of the project has the paths of
-# that copy, and its times say nothing about these sources. So a script outdates each build folder before its first use.
-# It does that again at its end if the folder is outside of the project, where it serves the user and other runs.
+# that copy, and its times say nothing about these sources. So before each call of Cargo, a script outdates the builds that
+# are older than itself, including those that it has just restored. At its end, it outdates all builds outside of the
+# project, where they serve the user and other runs.
 
-# `quorate_outdate_builds FOLDER` makes Cargo compile all crates again that have sources outside of its registry, which
-# includes generated ones. The programs keep their times.
+# `quorate_outdate_builds FOLDER [BEFORE]` makes Cargo compile all crates again that have sources outside of its registry, which
+# includes generated ones. The programs keep their times. Builds that are newer than the file BEFORE stay current.
 quorate_outdate_builds() {
   [ ! -d "$1" ] || TZ=UTC find "$1/" \( -name .git -o -name node_modules \) -prune -o \
     \( -path '*/.fingerprint/*/dep-*' -o -path '*/build/*/fingerprint/dep-*' \) -type f \
-    -exec touch -t 197001010000 {} + || :
+    ${2:+! -newer "$2"} -exec touch -t 197001010000 {} + || :
 } 2>/dev/null
 
-# `quorate_use_builds FOLDER` outdates a folder, unless the script has used it before.
+# `quorate_use_builds FOLDER` outdates what was built there before the script began, and records the folder.
 quorate_use_builds() {
-  [ -n "$1" ] && ! grep -qxF "$1" "$QUORATE_TEST_STARTS/cargo-folders" || return 0
-  quorate_outdate_builds "$1"
-  printf '%s\n' "$1" >>"$QUORATE_TEST_STARTS/cargo-folders"
+  [ -n "$1" ] || return 0
+  quorate_outdate_builds "$1" "$QUORATE_TEST_STARTS/context"
+  grep -qxF "$1" "$QUORATE_TEST_STARTS/cargo-folders" || printf '%s\n' "$1" >>"$QUORATE_TEST_STARTS/cargo-folders"
 } 2>/dev/null
 
 # `quorate_print_build_folder CARGO ARGUMENT...` prints the folder in which this call keeps its intermediate files.
