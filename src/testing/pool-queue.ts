@@ -83,6 +83,7 @@ function doubtAbout({ id, machine }: WorkerPlace, { failedIn, failedOn }: Task, 
 /** Tracks which tests of a pool still have to run, and how often. */
 export class PoolQueue {
   readonly estimates: Estimates;
+  readonly suspects = new SuspectWorkers();
   readonly #options: QueueOptions;
   readonly #tasks: Task[];
   /**
@@ -90,7 +91,6 @@ export class PoolQueue {
    * first.
    */
   readonly #parts: BatchSelection[] = [];
-  readonly #suspects = new SuspectWorkers();
   #retriesLeft: number;
   /** The types of devices that the run can get in this pool. */
   deviceTypes: readonly string[] = [];
@@ -156,11 +156,11 @@ export class PoolQueue {
    */
   takeBatch(demand: BatchDemand): BatchSelection | null {
     const { worker, joined, awaitsWorker, deviceType, ...others } = demand;
-    this.#suspects.setPool(
+    this.suspects.setPool(
       joined.map(({ id }) => id),
       awaitsWorker,
     );
-    const suspects = this.#suspects.find();
+    const suspects = this.suspects.find();
     const fits = (task: Task): boolean => {
       const { suits, failedOn, uncompletedOn } = task;
       if (suits.size > 0 && [...suits.values()].includes(false))
@@ -241,7 +241,7 @@ export class PoolQueue {
       task.failedIn.add(workerId);
     }
     // Failures that the quarantine excuses say nothing about the worker.
-    this.#suspects.recordRun(workerId, hasFailed && this.#isFailing(task));
+    this.suspects.recordRun(workerId, hasFailed && this.#isFailing(task));
     if (hasFailed && neighbours !== null && neighbours.length > 1) task.neighbours ??= neighbours;
     const isFailing = this.#isFailing(task) || failingInTurns(task.members, this.#options).length > 0;
     if (dropsUnneeded && isFailing === (passes === 'all')) task.queued = 0;
@@ -353,7 +353,7 @@ export class PoolQueue {
 
   /** Broken workers fail fast, and could use up the retries. So the default limit does not apply while one is suspect. */
   #hasRetryLeft(): boolean {
-    return this.#retriesLeft > 0 || (this.#options.totalRetries === null && this.#suspects.find().size > 0);
+    return this.#retriesLeft > 0 || (this.#options.totalRetries === null && this.suspects.find().size > 0);
   }
 
   /** Keeps the results of the steps that have passed after the last failure of a unit, so that a retry leaves them out. */

@@ -151,6 +151,11 @@ export class Scheduler {
     this.#queueOf(pool).deviceTypes = deviceTypes;
   }
 
+  /** Returns whether a worker seems broken. */
+  isSuspect({ id, pool }: Worker): boolean {
+    return this.#queueOf(pool).suspects.find().has(id);
+  }
+
   /** Adds a worker to its pool. */
   join(worker: Worker): void {
     this.#workers.add(worker);

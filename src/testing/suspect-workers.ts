@@ -31,14 +31,12 @@ export class SuspectWorkers {
 
   find(): ReadonlySet<string> {
     const lowest = this.#awaitsWorker ? 0 : Math.min(...this.#joined.map((id) => this.#failedShare(id)));
-    const suspects = this.#tallies
-      .entries()
-      .filter(([id, { failures }]) => failures >= MIN_FAILURES && this.#failedShare(id) > SUSPECT_RATIO * lowest);
-    return new Set(suspects.map(([id]) => id));
+    const suspects = this.#tallies.keys().filter((id) => this.#failedShare(id) > SUSPECT_RATIO * lowest);
+    return new Set(suspects);
   }
 
   #failedShare(workerId: string): number {
     const tally = this.#tallies.get(workerId);
-    return tally === undefined ? 0 : tally.failures / tally.runs;
+    return tally === undefined || tally.failures < MIN_FAILURES ? 0 : tally.failures / tally.runs;
   }
 }

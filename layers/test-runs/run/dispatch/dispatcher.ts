@@ -165,6 +165,8 @@ export class Dispatcher {
 
     crew.enter(slot, 'firstBatch');
     scheduler.join(worker);
+    // Idle workers may have left retries to this one, which can decline them.
+    crew.notify();
     using _joined = { [Symbol.dispose]: () => scheduler.leave(worker) };
     while (listing?.isWaiting && !crew.signal.aborted) {
       const batch = scheduler.next(worker, now(), crew.startingBeside(slot), now() - began);

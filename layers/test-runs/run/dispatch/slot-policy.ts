@@ -53,11 +53,11 @@ export function fixedSlots({ site, crew, steps }: Dependencies): SlotPolicy {
       },
       isOver: () => false,
       // A worker may end only if the other idle workers of its machine suffice for all tests that may have to run
-      // again.
+      // again. Those that seem broken do not count.
       isSpare(scheduler) {
         const { machine, pool } = worker;
         const others = crew.idleWorkers.filter((one) => one !== worker && one.machine === machine && one.pool === pool);
-        return others.length >= scheduler.open(pool);
+        return others.filter((other) => !scheduler.isSuspect(other)).length >= scheduler.open(pool);
       },
       [Symbol.dispose]: () => undefined,
     }),

@@ -28,9 +28,7 @@ quorate_add_shims() {
   PATH=$QUORATE_TEST_STARTS/bin:$PATH
   # shellcheck disable=SC1091 # The file is one of the step.
   . "$QUORATE_TEST_IN/earlier-builds.sh"
-  trap 'quorate_leave_builds "$_work/project" "$QUORATE_TEST_STARTS/cargo-folders"' EXIT
-  # Only bash would run that trap when a signal ends the shell.
-  trap 'exit 130' INT
+  quorate_leave_builds_at_end
 }
 
 # `quorate_print_requests STARTS` prints each request, and never ends. It keeps the FIFO `running` open.

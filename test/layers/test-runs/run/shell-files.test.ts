@@ -267,13 +267,25 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
   ],
   'frameworks/rust/earlier-builds.sh': [
     {
-      name: 'outdates what is older than the script, and all at the end if it is outside of the project',
-      files: { 'built/debug/.fingerprint/a/dep-a': '', 'built/debug/a': '', 'in/context': '' },
-      script: `QUORATE_TEST_STARTS=in; old() { echo "$1: $(find built -type f -mtime +9999)"; touch built/debug/.f*/a/*; }
-        touch -t 201901010000 built/debug/.f*/a/*; touch -t 202001010000 in/context
-        quorate_use_builds built; old first; quorate_use_builds built; old second
-        quorate_leave_builds project in/cargo-folders; old end`,
-      prints: ['first: built/debug/.fingerprint/a/dep-a', 'second: ', 'end: built/debug/.fingerprint/a/dep-a'],
+      name: 'outdates a folder at its first use, then what is older than the script, and all at the end',
+      files: {
+        'built/debug/.fingerprint/a/dep-a': '',
+        'built/debug/a': '',
+        'in/earlier-builds.sh': '',
+        'project/a': '',
+      },
+      script: `count() { echo "$1" $(find built -type f -mtime +9999 | wc -l); touch -t "$2" built/debug/.f*/a/*; }
+        touch -t 202001010000 in/earlier-builds.sh
+        quorate_use_builds built; count first 202101010000
+        quorate_use_builds built; count own 201901010000
+        quorate_use_builds built; count restored 202101010000
+        (quorate_leave_builds_at_end; quorate_expect_builds built); count end 202101010000`,
+      prints: ['first 1', 'own 0', 'restored 1', 'end 1'],
+    },
+    {
+      name: 'knows calls that build nothing',
+      script: 'for call in "+stable fetch" --version test xtask; do ! quorate_may_build $call || echo $call; done',
+      prints: ['test', 'xtask'],
     },
     {
       name: 'asks Cargo only with the flags that choose the folder',
@@ -358,7 +370,7 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
         'in/shim.sh': '',
         'in/shim-entry': '',
         'in/context.sh': '',
-        'in/earlier-builds.sh': 'quorate_leave_builds() { :; }',
+        'in/earlier-builds.sh': 'quorate_leave_builds_at_end() { :; }',
       },
       script: 'quorate_create_starts s; quorate_add_shims s env no-such-program; ls s/bin; echo "${PATH%%:*}"',
       prints: ['env', 'WORK/s/bin'],

@@ -30,7 +30,9 @@ const UPDATING: Readonly<Record<string, RegExp>> = {
 export function cargoPrelude({ folder, command }: Pick<FrameworkRequest, 'folder' | 'command'>): string {
   const key = hash('sha256', folder).slice(0, 16);
   const minutes = LIMITS.testDependenciesTtlMs / 60_000;
-  const paths = [/^--target-dir$/, /^(?:-m|--manifest-path)$/].map((flag) => quote(lastFlagValue(command, flag) ?? ''));
+  const end = command.includes('--') ? command.lastIndexOf('--') : command.length;
+  const words = command.slice(0, end).map((word) => word.replace(/^-m(?=[^=])/, '-m='));
+  const paths = [/^--target-dir$/, /^(?:-m|--manifest-path)$/].map((flag) => quote(lastFlagValue(words, flag) ?? ''));
   return [FIND_RUST, FUNCTIONS, `quorate_prepare_target ${key} ${minutes} ${paths.join(' ')}`].join('\n');
 }
 

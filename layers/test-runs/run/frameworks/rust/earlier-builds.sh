@@ -1,22 +1,45 @@
-# Cargo finds its earlier builds current by their times. One that was made for another copy of the project has the paths of
-# that copy, and its times say nothing about these sources. So before each call of Cargo, a script outdates the builds that
-# are older than itself, including those that it has just restored. At its end, it outdates all builds outside of the
-# project, where they serve the user and other runs.
+# Cargo finds its earlier builds current by their times. One that was made for another copy of the project has the paths
+# of that copy, and its times say nothing about these sources. So a script outdates a build folder before it builds
+# there. It does that again at its end if the folder is outside of the project, where it serves the user and other runs.
+# shellcheck disable=SC2154 # Every step has `_work`.
 
-# `quorate_outdate_builds FOLDER [BEFORE]` makes Cargo compile all crates again that have sources outside of its registry, which
-# includes generated ones. The programs keep their times. Builds that are newer than the file BEFORE stay current.
+# `quorate_outdate_builds FOLDER [STAMP]` makes Cargo compile again each crate with a source outside of its registry,
+# such as a generated one. The programs keep their times. Builds that are newer than the file STAMP stay current.
 quorate_outdate_builds() {
-  [ ! -d "$1" ] || TZ=UTC find "$1/" \( -name .git -o -name node_modules \) -prune -o \
+  [ ! -d "$1" ] || TZ=UTC find "$1/" \( -name .git -o -name node_modules -o -name incremental \) -prune -o \
     \( -path '*/.fingerprint/*/dep-*' -o -path '*/build/*/fingerprint/dep-*' \) -type f \
     ${2:+! -newer "$2"} -exec touch -t 197001010000 {} + || :
 } 2>/dev/null
 
-# `quorate_use_builds FOLDER` outdates what was built there before the script began, and records the folder.
+# `quorate_add_folder LIST FOLDER` adds a folder to a list of the step, and fails if the list has it already.
+quorate_add_folder() {
+  ! grep -qxF "$2" "$QUORATE_TEST_IN/$1" && { printf '%s\n' "$2" >>"$QUORATE_TEST_IN/$1" || :; }
+} 2>/dev/null
+
+# `quorate_expect_builds FOLDER` outdates a folder in which the script may build without the shim.
+quorate_expect_builds() {
+  [ -z "$1" ] || ! quorate_add_folder cargo-folders "$1" || quorate_outdate_builds "$1"
+}
+
+# `quorate_use_builds FOLDER` prepares a folder for a call of Cargo. After the first call, it holds the script's own
+# builds, and perhaps older ones that the script has restored since.
 quorate_use_builds() {
   [ -n "$1" ] || return 0
-  quorate_outdate_builds "$1" "$QUORATE_TEST_STARTS/context"
-  grep -qxF "$1" "$QUORATE_TEST_STARTS/cargo-folders" || printf '%s\n' "$1" >>"$QUORATE_TEST_STARTS/cargo-folders"
-} 2>/dev/null
+  quorate_add_folder cargo-folders "$1"
+  if quorate_add_folder cargo-used "$1"; then
+    quorate_outdate_builds "$1"
+  else
+    quorate_outdate_builds "$1" "$QUORATE_TEST_IN/earlier-builds.sh"
+  fi
+}
+
+# `quorate_may_build ARGUMENT...` fails for the usual calls of Cargo that build nothing.
+quorate_may_build() {
+  case $1 in +*) shift ;; esac
+  case $1 in
+    -V | -vV | --version | version | metadata | locate-project | fetch | update | generate-lockfile | tree | fmt) false ;;
+  esac
+}
 
 # `quorate_print_build_folder CARGO ARGUMENT...` prints the folder in which this call keeps its intermediate files.
 quorate_print_build_folder() (
@@ -45,12 +68,18 @@ quorate_print_build_folder() (
     sed -n 's/.*"\(target\)\{0,1\}\(build\)\{0,1\}_directory":"\([^"\]*\)".*/\3/p'
 ) 2>/dev/null
 
-# `quorate_leave_builds PROJECT LIST` outdates the folders of the list that are outside of the project.
+# `quorate_leave_builds` outdates the folders of the step that are outside of the project.
 quorate_leave_builds() {
-  [ ! -f "$2" ] || while IFS= read -r _folder; do
+  [ ! -f "$QUORATE_TEST_IN/cargo-folders" ] || while IFS= read -r _folder; do
     case $(cd "$_folder" 2>/dev/null && pwd -P) in
-      "$(cd "$1" && pwd -P)"/*) ;;
+      "$(cd "$_work/project" && pwd -P)"/*) ;;
       *) quorate_outdate_builds "$_folder" ;;
     esac
-  done <"$2"
+  done <"$QUORATE_TEST_IN/cargo-folders"
+}
+
+# `quorate_leave_builds_at_end` sets the traps of the step. Only bash runs that for EXIT when a signal ends it.
+quorate_leave_builds_at_end() {
+  trap quorate_leave_builds EXIT
+  trap 'exit 130' INT
 }

@@ -1,23 +1,27 @@
-import { globSync, readFileSync } from 'node:fs';
-import { basename, dirname } from 'node:path';
+import { existsSync, globSync, readFileSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
 import { shellCode } from '../../../../../src/base/shell-code.ts';
 import { quote } from '../../../../../src/base/text.ts';
-import { FIND_RUST } from './cargo.ts';
 
 /** The functions with which a script keeps Cargo from using what was built for another copy. */
 export const EARLIER_BUILDS = shellCode(readFileSync(new URL('./earlier-builds.sh', import.meta.url), 'utf8'));
 
-/** The manifests of a script's folder, and of three levels below it. */
-const MANIFESTS = '{,*/,*/*/,*/*/*/}Cargo.toml';
+/** The manifests in three levels of subfolders. */
+const MANIFESTS = '{*,*/*,*/*/*}/Cargo.toml';
+/** Matches the usual folders of dependencies. */
+const DEPENDENCIES = /^(?:node_modules|vendor|venv|third[_-]party)$/;
 /** The number of workspaces that Cargo is asked about before a script. Each question takes about 50 ms. */
 const MAX_WORKSPACES = 20;
 
-/** Returns the outermost folders with a manifest, relative to the given one. */
+/** Returns the outermost folders with a manifest, relative to the given one, and the nearest first. */
 export function findWorkspaces(folder: string): readonly string[] {
-  const exclude = (path: string): boolean => basename(path) === 'node_modules';
+  if (existsSync(join(folder, 'Cargo.toml'))) return ['.'];
+  const exclude = (path: string): boolean => DEPENDENCIES.test(basename(path));
   const crates = globSync(MANIFESTS, { cwd: folder, exclude }).map((manifest) => dirname(manifest));
-  if (crates.includes('.')) return ['.'];
-  return crates.filter((crate) => !crates.some((outer) => crate.startsWith(`${outer}/`))).slice(0, MAX_WORKSPACES);
+  return crates
+    .filter((crate) => !crates.some((outer) => crate.startsWith(`${outer}/`)))
+    .toSorted((a, b) => a.split('/').length - b.split('/').length)
+    .slice(0, MAX_WORKSPACES);
 }
 
 /**
@@ -25,7 +29,13 @@ export function findWorkspaces(folder: string): readonly string[] {
  * does that for each call, but a Python program, or a script that extends `PATH`, bypasses the shim.
  */
 export function outdatingBuilds(workspaces: readonly string[]): string {
-  const usingBuilds = (workspace: string): string =>
-    `quorate_use_builds "$(${FIND_RUST}\ncd ${quote(`./${workspace}`)} 2>/dev/null && quorate_print_build_folder cargo)"`;
-  return [EARLIER_BUILDS, 'quorate_outdate_builds "$_work/project"', ...workspaces.map(usingBuilds)].join('\n');
+  const folderOf = (workspace: string): string =>
+    `$(export RUSTUP_AUTO_INSTALL=0; cd ${quote(`./${workspace}`)} 2>/dev/null && quorate_print_build_folder cargo)`;
+  const folders = [...workspaces.map(folderOf), '$CARGO_TARGET_DIR', '$CARGO_BUILD_BUILD_DIR'];
+  return [
+    EARLIER_BUILDS,
+    'quorate_leave_builds_at_end',
+    'quorate_outdate_builds "$_work/project"',
+    ...folders.map((folder) => `quorate_expect_builds "${folder}"`),
+  ].join('\n');
 }

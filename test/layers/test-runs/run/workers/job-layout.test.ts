@@ -6,12 +6,15 @@ import { fillFromInputs, scriptInJob } from '../../../../../layers/test-runs/run
 import { makeTempFolder } from '../../../../support/temp-folder.ts';
 
 const SOURCES = ['.hidden', 'a [b]', 'packages/web/index.js', ...Array.from({ length: 250 }, (_, at) => `file${at}`)];
+import { outdatingBuilds } from '../../../../../layers/test-runs/run/frameworks/rust/earlier-builds.ts';
+
 const DEPENDENCIES = ['node_modules/one/index.js', 'packages/web/node_modules/two/index.js'];
 
 test.each([
   ['cargo build', 'account/.rustup'],
+  [`${outdatingBuilds(['.'])}\ncargo build`, 'account/.rustup'],
   [': rustup default nightly && cargo build', 'none'],
-])('`%s` in a job gets the toolchains of %s', async (script, expected) => {
+])('script %$ in a job gets the right toolchains', async (script, expected) => {
   const temp = await makeTempFolder('job-layout');
   onTestFinished(() => temp.remove());
   const programs = join(temp.path, 'account/.cargo/bin');
