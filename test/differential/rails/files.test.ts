@@ -160,6 +160,19 @@ end`;
     expect((await runScript(files, RAILS_TEST.join(' '))).log).toEqual(['2']);
   });
 
+  test('lets a reporter of the application judge all tests', async () => {
+    const helper = `class Gate < Minitest::AbstractReporter
+        def record(_) = @count = @count.to_i + 1
+        def report = File.write("#{ENV['SHARED']}/log", "#{@count}\\n", mode: "a")
+      end
+      def Minitest.plugin_gate_init(_) = reporter << Gate.new
+      Minitest.load_plugins
+      Minitest.extensions << "gate"`;
+    const passing = (name: string) => testFile(name, 'test("passes") { assert true }');
+    const files = { ...application(helper), 'test/a_test.rb': passing('A'), 'test/b_test.rb': passing('B') };
+    expect((await runScript(files, RAILS_TEST.join(' '))).log.filter(Boolean)).toEqual(['2']);
+  });
+
   test('a filter is no request to divide', async () => {
     const suite = await suiteOf({ ...application(), ...TESTS }, RAILS_TEST, { split: 'test', needsList: true });
     expect(await suite.list()).toMatchObject([

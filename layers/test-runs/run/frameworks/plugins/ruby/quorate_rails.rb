@@ -92,16 +92,30 @@ module QuorateRails
       return 'it selects tests by their names' if options[:filter] || options[:include]
       return 'it measures the coverage' if QuorateStep.measures_coverage?
       return 'it profiles the tests' if options[:profile]
-      return if QuorateStep.input('split') || after_run_blocks.none? { |block| own?(block) }
+      return if QuorateStep.input('split')
 
-      'a block of after_run may judge all tests; --split file divides it'
+      judge = own_judge
+      "#{judge} may judge all tests; --split file divides it" if judge
+    end
+
+    # Names code of the application that runs after all tests, and can fail them.
+    def own_judge
+      return 'a block of after_run' if after_run_blocks.any? { |block| own?(block) }
+
+      'a reporter' if reporter_methods.any? { |method| own?(method) }
+    end
+
+    # A reporter can lie inside another one, and need not inherit from Minitest's.
+    def reporter_methods
+      reporters = Minitest.reporter.reporters + ObjectSpace.each_object(Minitest::AbstractReporter).to_a
+      reporters.product(%i[passed? report]).filter_map { |one, name| one.method(name) if one.respond_to?(name) }
     end
 
     def after_run_blocks
       Minitest.class_variable_defined?(:@@after_run) ? Minitest.class_variable_get(:@@after_run) : []
     end
 
-    # Returns whether a block is of the application, and not of a gem.
+    # Returns whether a block or a method is of the application, and not of a gem.
     def own?(block)
       file = File.expand_path(block.source_location&.first || '/')
       file.start_with?("#{Dir.pwd}/") && !file.include?('/gems/')
