@@ -105,7 +105,7 @@ describe('with Cargo', needs('cargo'), () => {
     },
   );
 
-  it.each(['ln -s "$SAVED" target', 'cp -R "$SAVED" target'])(
+  it.each(['ln -s "$SAVED" target', 'cargo check && rm -r target && cp -R "$SAVED" target'])(
     'does not test what `%s` restores',
     { timeout: 300_000 },
     async (restore) => {

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { shellCode } from '../../../../src/base/shell-code.ts';
 import { quote } from '../../../../src/base/text.ts';
 import type { TestStep } from '../frameworks/common/framework.ts';
+import { FIND_RUST } from '../frameworks/rust/cargo.ts';
 import { EARLIER_BUILDS } from '../frameworks/rust/earlier-builds.ts';
 import { PROJECT } from '../project/project-files.ts';
 
@@ -19,6 +20,7 @@ const FILES = {
   'context.sh': readFileSync(new URL('../frameworks/plugins/context.sh', import.meta.url), 'utf8'),
   'shim.sh': readFileSync(new URL('../frameworks/plugins/shim.sh', import.meta.url), 'utf8'),
   'shim-entry': readFileSync(new URL('../frameworks/plugins/shim-entry', import.meta.url), 'utf8'),
+  'find-rust.sh': FIND_RUST,
   'earlier-builds.sh': EARLIER_BUILDS,
   'script-start.cjs': readFileSync(new URL('../frameworks/plugins/script-start.cjs', import.meta.url), 'utf8'),
   'quorate_start.py': readFileSync(new URL('../frameworks/plugins/python/quorate_start.py', import.meta.url), 'utf8'),

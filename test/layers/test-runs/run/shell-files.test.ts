@@ -279,12 +279,15 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
         quorate_use_builds built; count first 202101010000
         quorate_use_builds built; count own 201901010000
         quorate_use_builds built; count restored 202101010000
+        quorate_use_builds built test; count tests 202101010000
+        quorate_use_builds built test; count more 202101010000
         (quorate_leave_builds_at_end; quorate_expect_builds built); count end 202101010000`,
-      prints: ['first 1', 'own 0', 'restored 1', 'end 1'],
+      prints: ['first 1', 'own 0', 'restored 1', 'tests 1', 'more 0', 'end 1'],
     },
     {
       name: 'knows calls that build nothing',
-      script: 'for call in "+stable fetch" --version test xtask; do ! quorate_may_build $call || echo $call; done',
+      script:
+        'for call in "+stable fetch" "clippy --version" clean test xtask; do ! quorate_may_build $call || echo $call; done',
       prints: ['test', 'xtask'],
     },
     {

@@ -21,23 +21,26 @@ quorate_expect_builds() {
   [ -z "$1" ] || ! quorate_add_folder cargo-folders "$1" || quorate_outdate_builds "$1"
 }
 
-# `quorate_use_builds FOLDER` prepares a folder for a call of Cargo. After the first call, it holds the script's own
-# builds, and perhaps older ones that the script has restored since.
+# `quorate_use_builds FOLDER ARGUMENT...` prepares a folder for a call of Cargo. Times cannot tell the script's own builds
+# from those that it has just copied there. So all builds are outdated for its first build and for its first tests, and
+# only older ones for other calls, which would otherwise compile again each time.
 quorate_use_builds() {
   [ -n "$1" ] || return 0
+  _stamp=$QUORATE_TEST_IN/earlier-builds.sh
   quorate_add_folder cargo-folders "$1"
-  if quorate_add_folder cargo-used "$1"; then
-    quorate_outdate_builds "$1"
-  else
-    quorate_outdate_builds "$1" "$QUORATE_TEST_IN/earlier-builds.sh"
-  fi
+  ! quorate_add_folder cargo-built "$1" || _stamp=
+  case "$* " in *' test '* | *' nextest '*) ! quorate_add_folder cargo-tested "$1" || _stamp= ;; esac
+  quorate_outdate_builds "$1" "$_stamp"
 }
 
 # `quorate_may_build ARGUMENT...` fails for the usual calls of Cargo that build nothing.
 quorate_may_build() {
   case $1 in +*) shift ;; esac
   case $1 in
-    -V | -vV | --version | version | metadata | locate-project | fetch | update | generate-lockfile | tree | fmt) false ;;
+    -V | -vV | --version | version | metadata | locate-project | tree) false ;;
+    clean | fetch | update | generate-lockfile | fmt) false ;;
+    run | r) true ;;
+    *) [ "$2" != --version ] ;;
   esac
 }
 

@@ -115,10 +115,18 @@ module QuorateRails
       Minitest.class_variable_defined?(:@@after_run) ? Minitest.class_variable_get(:@@after_run) : []
     end
 
-    # Returns whether a block or a method is of the application, and not of a gem.
+    # Returns whether a block or a method is of the project, and not of Ruby, an installed gem or this plugin.
     def own?(block)
-      file = File.expand_path(block.source_location&.first || '/')
-      file.start_with?("#{Dir.pwd}/") && !file.include?('/gems/')
+      file = block.source_location&.first
+      return false if file.nil?
+
+      @libraries ||= library_folders
+      !File.expand_path(file).start_with?(*@libraries)
+    end
+
+    def library_folders
+      folders = [*Gem.path, *RbConfig::CONFIG.values_at('rubylibprefix', 'vendordir', 'sitedir'), __dir__].compact
+      folders.select { |folder| File.directory?(folder) }.flat_map { |one| ["#{one}/", "#{File.realpath(one)}/"] }
     end
   end
 
