@@ -113,6 +113,10 @@ describe('with RSpec', needs('rspec'), () => {
     ['may judge all examples', 'RSpec.configuration.after(:suite) { }'],
     ['hook may judge', 'eval("RSpec.configuration.after(:suite) { }", nil, "/gems/budget-1.0/budget.rb")'],
     ['listener may judge', 'RSpec.configuration.reporter.register_listener(Struct.new(:a).new, :dump_summary)'],
+    [
+      'or listener may',
+      'RSpec.configuration.reporter.register_listener(Class.new { def example_finished(_) = 1 }.new, :example_finished)',
+    ],
     ['may share one database', 'module ActiveRecord; end'],
     ['writes a file', 'RSpec.configuration.add_formatter("json", "all.json")'],
   ] as const)('runs whole and says `%s`', async ([reason, source]) => {

@@ -11,8 +11,8 @@ const RULE =
   /^ *([^\s#=:][^\n#=:]*):(?![:=])([^\n#]*).*\n((?:(?:\t| *(?:#|ifn?(?:eq|def)\b|else\b|endif\b)).*\n?|\s*\n)*)/gm;
 /** The ways in which a Makefile changes the environment of its recipes, or fails before they start. */
 const EXPORTS = /^\s*(?:export|\.EXPORT_ALL|(?:LD_\w+|PATH|SHELL) *[:?+]*=)|\$[({]error\s/m;
-/** The ways in which reading a Makefile runs a command, writes a file, or defines further rules. */
-const ACTS_WHEN_READ = /\$[({](?:shell|eval|file)\s|^[\w. ]+!=|\.EXTRA_PREREQS|^\s*[-s]?include\s/m;
+/** The ways in which reading a Makefile runs a command, writes a file, defines further rules, or adds to each recipe. */
+const ACTS_WHEN_READ = /\$[({](?:shell|eval|file)\s|^[\w. ]+!=|\.EXTRA_PREREQS|\bBASH_ENV\b|^\s*[-s]?include\s/m;
 /** The usual calls of the shell that only ask for something. */
 const QUESTION =
   /\$\(shell (?:pwd|date|uname|nproc|which|command -v|ls|cat|go (?:list|env)|git (?:describe|rev-parse|log))(?: [^()<>|;&`\n]*)?\)/g;
@@ -38,9 +38,11 @@ export function recipeOf(args: readonly string[], folder: string, variables: rea
   const definitions = [text, ...args, ...replaced].join('\n');
   // make brings a Makefile up to date before any other target.
   const mayBeMade = (name: string): boolean => name === target || MAKEFILES.includes(name) || /^\$[^./]*$/.test(name);
-  const [rule, ...further] = text
-    .matchAll(RULE)
-    .filter(([, names = '']) => expand(names, definitions, 0).split(/\s+/).some(mayBeMade));
+  const [rule, ...further] = text.matchAll(RULE).filter(([, names = '', needed = '']) => {
+    // A rule for any name makes the Makefile only if it has prerequisites.
+    const makesMakefile = names.trim() === '%' && /^:?\s*[^\s:;]/.test(needed);
+    return makesMakefile || expand(names, definitions, 0).split(/\s+/).some(mayBeMade);
+  });
   const [, names = '', prerequisites = '', recipe = ''] = rule ?? [];
   if (!names.split(/\s+/).includes(target) || further.length > 0 || prerequisites.trim() !== '') return null;
   // The environment can override a variable too, so using one counts as exporting it.

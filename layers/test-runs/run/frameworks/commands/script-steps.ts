@@ -32,7 +32,8 @@ const FRAMEWORKS = [
   /^(?:node|tsx) (?:(?:-r|--require|--import|--loader) [^-\s]\S* |-\S+ )*(?:--test|\S*node_modules\/\S*(?:jest|vitest|mocha)\S*) /,
 ];
 /** The commands that change nothing outside of their shell. */
-const NO_STEP = /^(?:echo(?: |$)|set [-+]|(?:export )?\w+=\S*$|(?:\.|source) \S+\/bin\/activate$)/;
+const NO_STEP = /^(?:echo(?: |$)|set [-+]|(?:export )?\w+=\S*$)/;
+const ACTIVATION = /^(?:\.|source) (\S+)\/bin\/activate$/;
 /** The commands after which the text no longer says what runs, or where. */
 const CHANGES_FLOW = /^(?:trap|cd|pushd|eval|source|\.|if|for|while|until|case) /;
 /** Matches what sets variables, expands words or may replace the exit code, as a final `echo` does. */
@@ -106,7 +107,7 @@ function stepsOf({ words, usesShell }: Step, outer: Place, depth: number): reado
     .map((line) => line.trim())
     .filter((line) => line !== '');
   if (depth >= DEPTH_MAX || !commands.every((line) => SIMPLE_COMMAND.test(line))) return null;
-  const lines = commands.filter((line) => !NO_STEP.test(line));
+  const lines = commands.filter((line) => !NO_STEP.test(line) && !activatesEnvironment(line, place.folder));
   if (lines.some((line) => CHANGES_FLOW.test(line))) return null;
   const isPlain = words.length <= 2 && own.length === words.length && !commands.some((line) => USES_SHELL.test(line));
   const steps = lines.map((line) => {
@@ -114,6 +115,14 @@ function stepsOf({ words, usesShell }: Step, outer: Place, depth: number): reado
     return stepsOf({ words: inner, usesShell: usesShell || !isPlain }, withAssignments(place, code), depth + 1);
   });
   return steps.every((some) => some !== null) ? steps.flat() : null;
+}
+
+/** Returns whether a command activates a virtual environment, and not a script of the project with the same name. */
+function activatesEnvironment(command: string, folder: string): boolean {
+  const [, root] = ACTIVATION.exec(command) ?? [];
+  if (root === undefined) return false;
+  const has = (path: string): boolean => existsSync(resolve(folder, root.replace(/['"]/g, ''), path));
+  return !has('bin/activate') || has('pyvenv.cfg') || has('conda-meta');
 }
 
 /** Adds the variables that shell code may set. Only their names matter. */
@@ -126,7 +135,7 @@ function withAssignments({ folder, env }: Place, code: string): Place {
 function codeOf([program = '', ...args]: readonly string[], { folder, env = {} }: Place): string | null {
   const name = basename(program);
   if (/^(?:p?npm|yarn)$/.test(name))
-    return hasOwnShell({ folder, env }) ? null : codeOfPackageScript(name, args, folder);
+    return runsOtherCode({ folder, env }) ? null : codeOfPackageScript(name, args, folder);
   if (/^g?make$/.test(name)) return recipeOf(args, folder, Object.keys(env));
   const isShell = /^(?:ba|da)?sh$/.test(name);
   // Package managers install programs as shell scripts too.
@@ -138,12 +147,13 @@ function codeOf([program = '', ...args]: readonly string[], { folder, env = {} }
   return isShell || /^#!.*\b(?:ba|da)?sh\b/.test(text) ? text : null;
 }
 
-/** Returns whether a package manager is set to run its scripts with a program that may be a wrapper. */
-function hasOwnShell({ folder, env = {} }: Place): boolean {
+/** Returns whether a package manager is set to run the scripts of other packages, or to use a wrapper as its shell. */
+function runsOtherCode({ folder, env = {} }: Place): boolean {
   const variables = Object.entries(env).map((pair) => pair.join('='));
   const settings = [textOfFiles(folder, ['.npmrc', '.yarnrc', 'pnpm-workspace.yaml']), ...variables].join('\n');
   const shells = settings.matchAll(/^(?:p?npm_config_)?"?script[-_]?shell"?[ =:]+(.*)/gim);
-  return shells.some(([, shell = '']) => !isUsualShell(shell));
+  const choosesPackages = /^(?:npm_config_)?workspace(?:s *= *true|(?:\[\])? *=)/im.test(settings);
+  return choosesPackages || shells.some(([, shell = '']) => !isUsualShell(shell));
 }
 
 function codeOfPackageScript(manager: string, args: readonly string[], folder: string): string | null {

@@ -82,7 +82,7 @@ module QuorateRails
     def list(files, options)
       QuorateStep.list(files, [files.empty? ? 'it has no tests' : reason_to_stay_together(options)])
       Minitest::Runnable.runnables.clear
-      after_run_blocks.delete_if { |block| own?(block) }
+      after_run_blocks.delete_if { |block| QuorateStep.own?(block) }
       Minitest.parallel_executor = Executor.new
     end
 
@@ -100,33 +100,20 @@ module QuorateRails
 
     # Names code of the application that runs after all tests, and can fail them.
     def own_judge
-      return 'a block of after_run' if after_run_blocks.any? { |block| own?(block) }
+      return 'a block of after_run' if after_run_blocks.any? { |block| QuorateStep.own?(block) }
 
-      'a reporter' if reporter_methods.any? { |method| own?(method) }
+      'a reporter' if reporter_methods.any? { |method| QuorateStep.own?(method) }
     end
 
     # A reporter can lie inside another one, and need not inherit from Minitest's.
     def reporter_methods
       reporters = Minitest.reporter.reporters + ObjectSpace.each_object(Minitest::AbstractReporter).to_a
-      reporters.product(%i[passed? report]).filter_map { |one, name| one.method(name) if one.respond_to?(name) }
+      calls = reporters.product(%i[passed? report]) << [Minitest, :run]
+      calls.filter_map { |one, name| one.method(name) if one.respond_to?(name) }
     end
 
     def after_run_blocks
       Minitest.class_variable_defined?(:@@after_run) ? Minitest.class_variable_get(:@@after_run) : []
-    end
-
-    # Returns whether a block or a method is of the project, and not of Ruby, an installed gem or this plugin.
-    def own?(block)
-      file = block.source_location&.first
-      return false if file.nil?
-
-      @libraries ||= library_folders
-      !File.expand_path(file).start_with?(*@libraries)
-    end
-
-    def library_folders
-      folders = [*Gem.path, *RbConfig::CONFIG.values_at('rubylibprefix', 'vendordir', 'sitedir'), __dir__].compact
-      folders.select { |folder| File.directory?(folder) }.flat_map { |one| ["#{one}/", "#{File.realpath(one)}/"] }
     end
   end
 

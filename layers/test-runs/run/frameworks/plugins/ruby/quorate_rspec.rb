@@ -8,6 +8,7 @@ module QuorateRSpec
   REMARKS = File.open(File.join(QuorateStep::OUT, 'remarks.jsonl'), 'ab').tap { |file| file.sync = true }
   # RSpec sends these to its listeners after the last example.
   LAST_NOTIFICATIONS = %i[stop start_dump dump_pending dump_failures deprecation_summary dump_summary seed close].freeze
+  EXAMPLE_NOTIFICATIONS = %i[example_finished example_passed example_pending example_failed].freeze
 
   class << self
     # Returns the file that RSpec was loading when the group was defined, even if a helper in another file has defined
@@ -46,7 +47,15 @@ module QuorateRSpec
 
     def custom_listener?(config)
       listeners = LAST_NOTIFICATIONS.flat_map { |name| config.reporter.registered_listeners(name) }
-      listeners.any? { |one| !one.class.name.to_s.start_with?('RSpec::Core::') }
+      listeners.any? { |one| !one.class.name.to_s.start_with?('RSpec::Core::') } || own_example_listener?(config)
+    end
+
+    # Those of gems do not count, because they usually only show the progress.
+    def own_example_listener?(config)
+      EXAMPLE_NOTIFICATIONS.any? do |name|
+        listeners = config.reporter.registered_listeners(name)
+        listeners.any? { |one| one.respond_to?(name) && QuorateStep.own?(one.method(name)) }
+      end
     end
 
     # Returns whether there is an after(:suite) hook. That of WebMock does not count, because it only turns WebMock off.

@@ -33,6 +33,17 @@ module QuorateStep
       emit('list', tests: files.map { |file| { id: file, suite: file, name: nil, group: file } })
     end
 
+    # Returns whether a block or a method is of the project, and not of Ruby, an installed gem or these plugins.
+    def own?(code)
+      file = code.source_location&.first
+      !file.nil? && !File.expand_path(file).start_with?(*library_folders)
+    end
+
+    def library_folders
+      folders = [*Gem.path, *RbConfig::CONFIG.values_at('rubylibprefix', 'vendordir', 'sitedir'), __dir__].compact
+      folders.select { |folder| File.directory?(folder) }.flat_map { |one| ["#{one}/", "#{File.realpath(one)}/"] }
+    end
+
     def path_in_project(path)
       File.expand_path(path, PROJECT).delete_prefix(PROJECT)
     end
