@@ -68,18 +68,6 @@ const MIN_TOTAL_RETRIES = 100;
 /** The reasons against giving a retry to a worker. Each outweighs all those before it. */
 const DOUBTS = { suspectWorker: 1, failedOnMachine: 2, failedInWorker: 4, suspectAgain: 8 } as const;
 
-/** Returns the sum of the `DOUBTS` about the retry of a task in a worker. */
-function doubtAbout({ id, machine }: WorkerPlace, { failedIn, failedOn }: Task, suspects: ReadonlySet<string>): number {
-  // A flaky test that has failed in the only sound worker must not spend all its retries in broken ones.
-  const hasTriedBoth = !failedIn.isDisjointFrom(suspects) && !failedIn.isSubsetOf(suspects);
-  const suspicion = hasTriedBoth ? DOUBTS.suspectAgain : DOUBTS.suspectWorker;
-  return (
-    (suspects.has(id) ? suspicion : 0) +
-    (failedOn.has(machine) ? DOUBTS.failedOnMachine : 0) +
-    (failedIn.has(id) ? DOUBTS.failedInWorker : 0)
-  );
-}
-
 /** Tracks which tests of a pool still have to run, and how often. */
 export class PoolQueue {
   readonly estimates: Estimates;
@@ -169,9 +157,9 @@ export class PoolQueue {
       if (uncompletedOn.includes(worker.id))
         return !awaitsWorker && joined.every(({ id }) => uncompletedOn.includes(id));
       if (uncompletedOn.length > 0 || failedOn.size === 0) return true;
-      const doubt = doubtAbout(worker, task, suspects);
+      const doubt = this.#doubtAbout(worker, task, suspects);
       if (awaitsWorker && (doubt >= DOUBTS.failedInWorker || suspects.has(worker.id))) return false;
-      return joined.every((other) => doubtAbout(other, task, suspects) >= doubt);
+      return joined.every((other) => this.#doubtAbout(other, task, suspects) >= doubt);
     };
     const part = this.#parts.findLastIndex(({ tasks }) => tasks.some(fits));
     if (part !== -1) return this.#parts.splice(part, 1)[0] ?? null;
@@ -241,7 +229,7 @@ export class PoolQueue {
       task.failedIn.add(workerId);
     }
     // Failures that the quarantine excuses say nothing about the worker.
-    this.suspects.recordRun(workerId, hasFailed && this.#isFailing(task));
+    if (!hasFailed || this.#isFailing(task)) this.suspects.recordRun(workerId, hasFailed);
     if (hasFailed && neighbours !== null && neighbours.length > 1) task.neighbours ??= neighbours;
     const isFailing = this.#isFailing(task) || failingInTurns(task.members, this.#options).length > 0;
     if (dropsUnneeded && isFailing === (passes === 'all')) task.queued = 0;
@@ -349,6 +337,18 @@ export class PoolQueue {
         task.members.some(({ runs }) => runs.length === 0);
       return lacksResult || (this.#lacksRuns(task) && passes === 'all') ? 'incomplete' : 'passed';
     });
+  }
+
+  /** Returns the sum of the `DOUBTS` about the retry of a task in a worker. */
+  #doubtAbout({ id, machine }: WorkerPlace, { failedIn, failedOn }: Task, suspects: ReadonlySet<string>): number {
+    // A flaky test that has failed in the only sound worker must not spend all its retries in broken ones.
+    const hasTriedBoth = !failedIn.isDisjointFrom(suspects) && !failedIn.isSubsetOf(suspects);
+    const suspicion = hasTriedBoth && this.suspects.failsMostly(id) ? DOUBTS.suspectAgain : DOUBTS.suspectWorker;
+    return (
+      (suspects.has(id) ? suspicion : 0) +
+      (failedOn.has(machine) ? DOUBTS.failedOnMachine : 0) +
+      (failedIn.has(id) ? DOUBTS.failedInWorker : 0)
+    );
   }
 
   /** Broken workers fail fast, and could use up the retries. So the default limit does not apply while one is suspect. */

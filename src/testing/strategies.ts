@@ -20,7 +20,8 @@ export interface Strategies {
   /** The number of further runs that each test gets after failures. */
   readonly retries: number;
   /**
-   * The number of retries for all tests of a pool together. Null means as many as there are tests, and at least 100.
+   * The number of retries for all tests of a pool together. Null means as many as there are tests, and at least 100,
+   * without a limit while a worker seems broken.
    */
   readonly totalRetries: number | null;
   /** The number of further runs of a test whose worker was lost. They do not count as retries. */

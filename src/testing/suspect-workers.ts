@@ -35,6 +35,10 @@ export class SuspectWorkers {
     return new Set(suspects);
   }
 
+  failsMostly(workerId: string): boolean {
+    return this.#failedShare(workerId) > 1 / 2;
+  }
+
   #failedShare(workerId: string): number {
     const tally = this.#tallies.get(workerId);
     return tally === undefined || tally.failures < MIN_FAILURES ? 0 : tally.failures / tally.runs;

@@ -123,6 +123,14 @@ describe('with Cargo', needs('cargo'), () => {
     },
   );
 
+  it('keeps what the script has built for its tests', { timeout: 300_000 }, async () => {
+    const project = await projectFolder({ ...WITH_PATHS, 'build.rs': ONCE, run: 'cargo build && cargo test' });
+    const env = { PATH: process.env['PATH']!, HOME: homedir(), XDG_CACHE_HOME: (await projectFolder({})).path };
+    const args = ['test', '-C', project.path, '--local', '--no-history', '--retries', '0', '--', 'sh', 'run'];
+    const { code, stdout, stderr } = await startHere(args, env).ended;
+    expect(code, stdout + stderr).toBe(0);
+  });
+
   it('leaves no paths of the copy in an outside folder after a retry', { timeout: 300_000 }, async () => {
     const project = await projectFolder({ ...WITH_PATHS, run: 'cargo build --tests && false' });
     const cache = (await projectFolder({})).path;

@@ -170,7 +170,7 @@ end`;
       Minitest.extensions << "gate"`;
     const passing = (name: string) => testFile(name, 'test("passes") { assert true }');
     const files = { ...application(helper), 'test/a_test.rb': passing('A'), 'test/b_test.rb': passing('B') };
-    expect((await runScript(files, RAILS_TEST.join(' '))).log.filter(Boolean)).toEqual(['2']);
+    expect((await runScript(files, RAILS_TEST.join(' '))).log).toEqual(['2']);
   });
 
   test('a filter is no request to divide', async () => {

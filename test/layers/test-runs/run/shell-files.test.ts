@@ -274,15 +274,16 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
         'in/earlier-builds.sh': '',
         'project/a': '',
       },
-      script: `count() { echo "$1" $(find built -type f -mtime +9999 | wc -l); touch -t "$2" built/debug/.f*/a/*; }
+      script: `count() { echo "$1" $(find built -name dep-a -mtime +9999 | wc -l); touch -t "$2" built/debug/.f*/a/*; }
         touch -t 202001010000 in/earlier-builds.sh
         quorate_use_builds built; count first 202101010000
         quorate_use_builds built; count own 201901010000
         quorate_use_builds built; count restored 202101010000
-        quorate_use_builds built test; count tests 202101010000
-        quorate_use_builds built test; count more 202101010000
+        echo built/debug/a: >built/debug/a-0123456789abcdef.d; quorate_use_builds built; count compiled 202101010000
+        echo other/debug/a: >built/debug/a-0123456789abcdef.d; quorate_use_builds built; count copied 202101010000
+        quorate_use_builds built; count again 202101010000
         (quorate_leave_builds_at_end; quorate_expect_builds built); count end 202101010000`,
-      prints: ['first 1', 'own 0', 'restored 1', 'tests 1', 'more 0', 'end 1'],
+      prints: ['first 1', 'own 0', 'restored 1', 'compiled 0', 'copied 1', 'again 0', 'end 1'],
     },
     {
       name: 'knows calls that build nothing',

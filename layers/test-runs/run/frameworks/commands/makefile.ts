@@ -12,7 +12,8 @@ const RULE =
 /** The ways in which a Makefile changes the environment of its recipes, or fails before they start. */
 const EXPORTS = /^\s*(?:export|\.EXPORT_ALL|(?:LD_\w+|PATH|SHELL) *[:?+]*=)|\$[({]error\s/m;
 /** The ways in which reading a Makefile runs a command, writes a file, defines further rules, or adds to each recipe. */
-const ACTS_WHEN_READ = /\$[({](?:shell|eval|file)\s|^[\w. ]+!=|\.EXTRA_PREREQS|\bBASH_ENV\b|^\s*[-s]?include\s/m;
+const ACTS_WHEN_READ =
+  /\$[({](?:shell|eval|file)\s|^[\w. ]+!=|\.EXTRA_PREREQS|\bBASH_ENV\b|^% *::.*\w|^\s*[-s]?include\s/m;
 /** The usual calls of the shell that only ask for something. */
 const QUESTION =
   /\$\(shell (?:pwd|date|uname|nproc|which|command -v|ls|cat|go (?:list|env)|git (?:describe|rev-parse|log))(?: [^()<>|;&`\n]*)?\)/g;
@@ -39,8 +40,10 @@ export function recipeOf(args: readonly string[], folder: string, variables: rea
   // make brings a Makefile up to date before any other target.
   const mayBeMade = (name: string): boolean => name === target || MAKEFILES.includes(name) || /^\$[^./]*$/.test(name);
   const [rule, ...further] = text.matchAll(RULE).filter(([, names = '', needed = '']) => {
-    // A rule for any name makes the Makefile only if it has prerequisites.
-    const makesMakefile = names.trim() === '%' && /^:?\s*[^\s:;]/.test(needed);
+    // A rule for any name makes the Makefile only if it has other prerequisites than that file and patterns.
+    const makesMakefile =
+      names.trim() === '%' &&
+      (needed.replace(/;.*/, '').match(/\S+/g) ?? []).some((one) => !one.includes('%') && !MAKEFILES.includes(one));
     return makesMakefile || expand(names, definitions, 0).split(/\s+/).some(mayBeMade);
   });
   const [, names = '', prerequisites = '', recipe = ''] = rule ?? [];

@@ -121,7 +121,9 @@ function stepsOf({ words, usesShell }: Step, outer: Place, depth: number): reado
 function activatesEnvironment(command: string, folder: string): boolean {
   const [, root] = ACTIVATION.exec(command) ?? [];
   if (root === undefined) return false;
-  const has = (path: string): boolean => existsSync(resolve(folder, root.replace(/['"]/g, ''), path));
+  // A variable at the start usually names the project.
+  const relative = root.replace(/['"]/g, '').replace(/^\$[^/]*/, '.');
+  const has = (path: string): boolean => existsSync(resolve(folder, relative, path));
   return !has('bin/activate') || has('pyvenv.cfg') || has('conda-meta');
 }
 
@@ -152,7 +154,9 @@ function runsOtherCode({ folder, env = {} }: Place): boolean {
   const variables = Object.entries(env).map((pair) => pair.join('='));
   const settings = [textOfFiles(folder, ['.npmrc', '.yarnrc', 'pnpm-workspace.yaml']), ...variables].join('\n');
   const shells = settings.matchAll(/^(?:p?npm_config_)?"?script[-_]?shell"?[ =:]+(.*)/gim);
-  const choosesPackages = /^(?:npm_config_)?workspace(?:s *= *true|(?:\[\])? *=)/im.test(settings);
+  const choosesPackages =
+    /^workspace(?:s *= *true|(?:\[\])? *=)/m.test(textOfFiles(folder, ['.npmrc'])) ||
+    variables.some((variable) => /^npm_config_workspaces?=(?!false$)/i.test(variable));
   return choosesPackages || shells.some(([, shell = '']) => !isUsualShell(shell));
 }
 

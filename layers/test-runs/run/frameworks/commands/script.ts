@@ -34,9 +34,7 @@ export function scriptFramework(request: FrameworkRequest, detect: Script['detec
     ...whole,
     run(tests) {
       const own = whole.run(tests);
-      const step = mayUseCargo
-        ? { ...own, script: `${outdatingBuilds(workspaces.length > 0 ? workspaces : ['.'])}\n${own.script}` }
-        : own;
+      const step = mayUseCargo ? outdatingBuilds(own, workspaces.length > 0 ? workspaces : ['.']) : own;
       // shim.sh loads this observer into an RSpec that runs by itself.
       const withRSpec = { ...step, files: { ...step.files, ...observingRSpec(id) } };
       return observesRuby ? observingRuby(withRSpec) : withRSpec;

@@ -46,7 +46,7 @@ quorate_shares_target() {
   case $QUORATE_TEST_IN_PLACE in
     followed) true ;;
     last)
-      [ -z "$_usual" ] || [ -L "$_usual" ] ||
+      [ -z "$_usual" ] || { [ -L "$_usual" ] && [ -d "$_usual" ]; } ||
         [ -n "$1$CARGO_TARGET_DIR$CARGO_BUILD_TARGET_DIR$(find "$_work/project" -name .cargo-lock)" ]
       ;;
     *) false ;;

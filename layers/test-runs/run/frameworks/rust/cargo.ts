@@ -30,7 +30,8 @@ const UPDATING: Readonly<Record<string, RegExp>> = {
 export function cargoPrelude({ folder, command }: Pick<FrameworkRequest, 'folder' | 'command'>): string {
   const key = hash('sha256', folder).slice(0, 16);
   const minutes = LIMITS.testDependenciesTtlMs / 60_000;
-  const end = command.includes('--') ? command.lastIndexOf('--') : command.length;
+  const start = command.findIndex((word) => /^(?:t|test|nextest)$/.test(word));
+  const end = command.includes('--', start + 1) ? command.indexOf('--', start + 1) : command.length;
   const words = command.slice(0, end).map((word) => word.replace(/^-m(?=[^=])/, '-m='));
   const paths = [/^--target-dir$/, /^(?:-m|--manifest-path)$/].map((flag) => quote(lastFlagValue(words, flag) ?? ''));
   return [FIND_RUST, FUNCTIONS, `quorate_prepare_target ${key} ${minutes} ${paths.join(' ')}`].join('\n');

@@ -6,7 +6,7 @@
 # `quorate_outdate_builds FOLDER [STAMP]` makes Cargo compile again each crate with a source outside of its registry,
 # such as a generated one. The programs keep their times. Builds that are newer than the file STAMP stay current.
 quorate_outdate_builds() {
-  [ ! -d "$1" ] || TZ=UTC find "$1/" \( -name .git -o -name node_modules -o -name incremental \) -prune -o \
+  [ ! -d "$1" ] || TZ=UTC find "$1/" \( -name .git -o -name node_modules \) -prune -o \
     \( -path '*/.fingerprint/*/dep-*' -o -path '*/build/*/fingerprint/dep-*' \) -type f \
     ${2:+! -newer "$2"} -exec touch -t 197001010000 {} + || :
 } 2>/dev/null
@@ -21,17 +21,25 @@ quorate_expect_builds() {
   [ -z "$1" ] || ! quorate_add_folder cargo-folders "$1" || quorate_outdate_builds "$1"
 }
 
-# `quorate_use_builds FOLDER ARGUMENT...` prepares a folder for a call of Cargo. Times cannot tell the script's own builds
-# from those that it has just copied there. So all builds are outdated for its first build and for its first tests, and
-# only older ones for other calls, which would otherwise compile again each time.
+# `quorate_use_builds FOLDER` prepares a folder for a call of Cargo. After the first call, the script's own builds there
+# must stay current, but it may have restored others since.
 quorate_use_builds() {
   [ -n "$1" ] || return 0
   _stamp=$QUORATE_TEST_IN/earlier-builds.sh
+  _copied=$(quorate_take_copied_builds "$1" "$_stamp")
   quorate_add_folder cargo-folders "$1"
-  ! quorate_add_folder cargo-built "$1" || _stamp=
-  case "$* " in *' test '* | *' nextest '*) ! quorate_add_folder cargo-tested "$1" || _stamp= ;; esac
+  if quorate_add_folder cargo-used "$1" || [ -n "$_copied" ]; then _stamp=; fi
   quorate_outdate_builds "$1" "$_stamp"
 }
+
+# `quorate_take_copied_builds FOLDER STAMP` prints the files of rustc that are newer than STAMP, but name another folder
+# as their output. It makes them older, so that each is printed once.
+quorate_take_copied_builds() {
+  find "$1/" -name '*-????????????????.d' -type f -newer "$2" -exec grep -LF "$1/" {} + | while IFS= read -r _file; do
+    TZ=UTC touch -t 197001010000 "$_file"
+    printf '%s\n' "$_file"
+  done
+} 2>/dev/null
 
 # `quorate_may_build ARGUMENT...` fails for the usual calls of Cargo that build nothing.
 quorate_may_build() {

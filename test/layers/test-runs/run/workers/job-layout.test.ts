@@ -2,19 +2,18 @@ import { execFileSync } from 'node:child_process';
 import { globSync, linkSync, lstatSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { outdatingBuilds } from '../../../../../layers/test-runs/run/frameworks/rust/earlier-builds.ts';
 import { fillFromInputs, scriptInJob } from '../../../../../layers/test-runs/run/workers/job-layout.ts';
 import { makeTempFolder } from '../../../../support/temp-folder.ts';
 
 const SOURCES = ['.hidden', 'a [b]', 'packages/web/index.js', ...Array.from({ length: 250 }, (_, at) => `file${at}`)];
-import { outdatingBuilds } from '../../../../../layers/test-runs/run/frameworks/rust/earlier-builds.ts';
-
 const DEPENDENCIES = ['node_modules/one/index.js', 'packages/web/node_modules/two/index.js'];
 
 test.each([
-  ['cargo build', 'account/.rustup'],
-  [`${outdatingBuilds(['.'])}\ncargo build`, 'account/.rustup'],
-  [': rustup default nightly && cargo build', 'none'],
-])('script %$ in a job gets the right toolchains', async (script, expected) => {
+  ['Cargo', { script: 'cargo build' }, 'account/.rustup'],
+  ['Cargo and outdated builds', outdatingBuilds({ script: 'cargo build' }, ['.']), 'account/.rustup'],
+  ['rustup', { script: ': rustup default nightly && cargo build' }, 'none'],
+])('a script with %s gets the right toolchains in a job', async (_, step, expected) => {
   const temp = await makeTempFolder('job-layout');
   onTestFinished(() => temp.remove());
   const programs = join(temp.path, 'account/.cargo/bin');
@@ -22,7 +21,7 @@ test.each([
     mkdirSync(join(temp.path, folder), { recursive: true });
   writeFileSync(join(programs, 'cargo'), '#!/bin/sh\nprintf %s "${RUSTUP_HOME:-none}"', { mode: 0o755 });
 
-  const input = scriptInJob({ script }, 0, {}, { cwd: '', exports: '' });
+  const input = scriptInJob(step, 0, {}, { cwd: '', exports: '' });
   const env = { PATH: `${programs}:/usr/bin:/bin` };
   const printed = execFileSync('sh', ['-s'], { cwd: temp.path, env, input, encoding: 'utf8' });
 

@@ -83,6 +83,7 @@ module QuorateRails
       QuorateStep.list(files, [files.empty? ? 'it has no tests' : reason_to_stay_together(options)])
       Minitest::Runnable.runnables.clear
       after_run_blocks.delete_if { |block| QuorateStep.own?(block) }
+      Minitest.reporter.reporters.delete_if { |reporter| own_reporter?(reporter) }
       Minitest.parallel_executor = Executor.new
     end
 
@@ -102,14 +103,13 @@ module QuorateRails
     def own_judge
       return 'a block of after_run' if after_run_blocks.any? { |block| QuorateStep.own?(block) }
 
-      'a reporter' if reporter_methods.any? { |method| QuorateStep.own?(method) }
+      # A reporter can lie inside another one, and need not inherit from Minitest's.
+      reporters = Minitest.reporter.reporters + ObjectSpace.each_object(Minitest::AbstractReporter).to_a
+      'a reporter' if reporters.any? { |one| own_reporter?(one) } || QuorateStep.own?(Minitest.method(:run))
     end
 
-    # A reporter can lie inside another one, and need not inherit from Minitest's.
-    def reporter_methods
-      reporters = Minitest.reporter.reporters + ObjectSpace.each_object(Minitest::AbstractReporter).to_a
-      calls = reporters.product(%i[passed? report]) << [Minitest, :run]
-      calls.filter_map { |one, name| one.method(name) if one.respond_to?(name) }
+    def own_reporter?(reporter)
+      %i[record report passed?].any? { |name| reporter.respond_to?(name) && QuorateStep.own?(reporter.method(name)) }
     end
 
     def after_run_blocks
