@@ -123,6 +123,19 @@ describe('with Cargo', needs('cargo'), () => {
     },
   );
 
+  it('does not test an uploaded build of a sibling folder', { timeout: 300_000 }, async () => {
+    const crate = Object.entries(WITH_PATHS).map(([path, text]) => [`rust/${path}`, text]);
+    const script = 'import subprocess; subprocess.run(["cargo", "test"], cwd="../rust", check=True)';
+    const project = await projectFolder({ ...Object.fromEntries(crate), 'e2e/run.py': script });
+    const folder = join(project.path, 'e2e');
+    execFileSync('git', ['init', '-q'], { cwd: project.path });
+    execFileSync('python3', ['run.py'], { cwd: folder, stdio: 'pipe' });
+    const env = { PATH: process.env['PATH']!, HOME: homedir(), XDG_CACHE_HOME: (await projectFolder({})).path };
+    const args = ['test', '-C', folder, '--local', '--no-history', '--retries', '0', '--', 'python3', 'run.py'];
+    const { code, stdout, stderr } = await startHere(args, env).ended;
+    expect(code, stdout + stderr).toBe(0);
+  });
+
   it('keeps what the script has built for its tests', { timeout: 300_000 }, async () => {
     const project = await projectFolder({ ...WITH_PATHS, 'build.rs': ONCE, run: 'cargo build && cargo test' });
     const env = { PATH: process.env['PATH']!, HOME: homedir(), XDG_CACHE_HOME: (await projectFolder({})).path };

@@ -7,6 +7,7 @@ import type { WorkerSettings } from '../settings/settings.ts';
 import { longestFirst } from './copied-folders.ts';
 import { readFolderTimes } from './folder-times.ts';
 import { OUTSIDE, PROJECT, type ProjectFiles } from './project-files.ts';
+import { timeInCopy } from './time-in-copy.ts';
 
 /** The file with the path of the work folder in which the project was prepared. */
 export const ORIGIN_FILE = 'origin';
@@ -68,7 +69,11 @@ export function timesScript(
   const files = sources
     .filter((entry) => entry.kind === 'file')
     .filter(isOwn)
-    .map(({ path, stamp }) => ({ path, ms: (stamp?.mtimeMs ?? 0) - ageOf(path), ctimeMs: stamp?.ctimeMs ?? 0 }));
+    .map(({ path, stamp }) => ({
+      path,
+      ms: timeInCopy(path, stamp?.mtimeMs ?? 0) - ageOf(path),
+      ctimeMs: stamp?.ctimeMs ?? 0,
+    }));
   const folders = prepare === undefined ? readFolderTimes({ root, sources }).filter(isOwn) : [];
   const newestFirst = [...files, ...folders.map(({ path, mtimeMs }) => ({ path, ms: mtimeMs }))].toSorted(
     (a, b) => b.ms - a.ms,

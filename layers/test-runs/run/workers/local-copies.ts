@@ -13,6 +13,7 @@ import { nameSome } from '../results/describe-case.ts';
 import { BASE_FOLDER, isCacheOfDependencies } from './job-layout.ts';
 import { SHARED_NAMES } from './listing.ts';
 import type { SiteRequest } from './site-request.ts';
+import { timeInCopy } from '../project/time-in-copy.ts';
 
 const ENTRIES_PER_TURN = 256;
 
@@ -20,7 +21,7 @@ const ENTRIES_PER_TURN = 256;
 type LocalEntry = { readonly path: string } & (
   | { readonly kind: 'directory' }
   | { readonly kind: 'symlink'; readonly target: string }
-  | { readonly kind: 'own' | 'shared'; readonly source: string; readonly stats: Stats }
+  | { readonly kind: 'own' | 'shared'; readonly source: string; readonly stats: Pick<Stats, 'mode' | 'mtimeMs'> }
 );
 
 type FillWorkFolder = (work: string, signal: AbortSignal) => Promise<void>;
@@ -53,8 +54,9 @@ export async function snapshotProject(request: SiteRequest, temporary: string): 
           store ??= await DependencyStore.open(files.root, env, temporary);
           entries.push({ kind: 'shared', path, stats, source: store.add(source, stats) });
         } else {
-          copyWithTime(source, join(snapshot, path), stats);
-          entries.push({ kind: 'own', path, stats, source: join(snapshot, path) });
+          const kept = { mode: stats.mode, mtimeMs: timeInCopy(path, stats.mtimeMs) };
+          copyWithTime(source, join(snapshot, path), kept);
+          entries.push({ kind: 'own', path, stats: kept, source: join(snapshot, path) });
         }
       }
     } catch (error) {

@@ -1,0 +1,10 @@
+/** Matches the files whose times tell Cargo that a crate is current. ../frameworks/rust/earlier-builds.sh has them too. */
+const CARGO_FINGERPRINT = /\/(?:\.fingerprint\/[^/]+|build\/.+\/fingerprint)\/dep-[^/]+$/;
+
+/**
+ * Returns the modification time that a file has in a copy of the project. Cargo's builds are outdated there, whichever
+ * program calls Cargo, because they have the paths of the original compiled in.
+ */
+export function timeInCopy(path: string, mtimeMs: number): number {
+  return CARGO_FINGERPRINT.test(path) ? 0 : mtimeMs;
+}
