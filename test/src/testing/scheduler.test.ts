@@ -305,7 +305,8 @@ describe('a test that fails', () => {
       const results = new Map(batch.tests.map(({ id }) => [id, { ms: 1, cases: [one(id, 'failed')] }]));
       scheduler.finish(batch, { end: 'exited', results }, 1);
     }
-    expect([scheduler.conclusion(), runs]).toEqual(['failed', 2 * tests.length]);
+    expect(scheduler.conclusion()).toBe('failed');
+    expect(runs).toBe(2 * tests.length);
   });
 
   it.each([
