@@ -2,6 +2,8 @@
 const MIN_FAILURES = 3;
 /** A worker is suspect if its share of failures is more than this many times that of the best one. */
 const SUSPECT_RATIO = 2;
+/** A worker that fails a larger share of its runs is worse for a retry than one in which the test has failed. */
+const MOST_RUNS = 1 / 2;
 
 interface Tally {
   runs: number;
@@ -36,7 +38,7 @@ export class SuspectWorkers {
   }
 
   failsMostly(workerId: string): boolean {
-    return this.#failedShare(workerId) > 1 / 2;
+    return this.#failedShare(workerId) > MOST_RUNS;
   }
 
   #failedShare(workerId: string): number {

@@ -24,7 +24,7 @@ const SCHEDULING_FLAGS = flagGroup('Scheduling:', {
   '--file <FILE>': 'read APKs and strategies from this Marathonfile; flags override it',
   '--retries <N>': { help: 'maximum retries of a failed test (default: 2)', parse: wholeNumber },
   '--total-retries <N>': {
-    help: 'maximum retries of all tests together (default: the number of tests, at least 100, or more if a job seems broken)',
+    help: 'maximum retries of all tests (default: their number, at least 100; no limit if a job seems broken)',
     parse: wholeNumber,
   },
   '--preventive <N>': { help: 'run up to N copies of known flaky tests; one pass is enough', parse: atLeastOne },

@@ -9,11 +9,11 @@ import { readFolderTimes } from '../project/folder-times.ts';
 import { copyWithTime, DependencyStore } from '../project/project-cache.ts';
 import { PROJECT } from '../project/project-files.ts';
 import { listWorkFolder } from '../project/work-folder.ts';
+import { timeInCopy } from '../project/time-in-copy.ts';
 import { nameSome } from '../results/describe-case.ts';
 import { BASE_FOLDER, isCacheOfDependencies } from './job-layout.ts';
 import { SHARED_NAMES } from './listing.ts';
 import type { SiteRequest } from './site-request.ts';
-import { timeInCopy } from '../project/time-in-copy.ts';
 
 const ENTRIES_PER_TURN = 256;
 

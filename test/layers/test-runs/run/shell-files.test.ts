@@ -299,9 +299,9 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
     },
     {
       name: 'leaves the times of sources alone',
-      files: { 'built/src/fingerprint/dep-graph.c': '', 'built/debug/build/a/1/fingerprint/dep-a': '' },
+      files: { 'built/src/fingerprint/dep-graph.c': '', 'built/debug/build/a/0123456789abcdef/fingerprint/dep-a': '' },
       script: 'quorate_outdate_builds built; find built -type f -mtime +999',
-      prints: ['built/debug/build/a/1/fingerprint/dep-a'],
+      prints: ['built/debug/build/a/0123456789abcdef/fingerprint/dep-a'],
     },
   ],
   'frameworks/rust/find-rust.sh': [

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { readTextOrEmpty } from '../../../../../node/platform/fs/files.ts';
 
@@ -11,7 +12,8 @@ const RULE =
   /^ *([^\s#=:][^\n#=:]*):(?![:=])([^\n#]*).*\n((?:(?:\t| *(?:#|ifn?(?:eq|def)\b|else\b|endif\b)).*\n?|\s*\n)*)/gm;
 /** The ways in which a Makefile changes the environment of its recipes, or fails before they start. */
 const EXPORTS = /^\s*(?:export|\.EXPORT_ALL|(?:LD_\w+|PATH|SHELL) *[:?+]*=)|\$[({]error\s/m;
-/** The ways in which reading a Makefile runs a command, writes a file, defines further rules, or adds to each recipe. */
+/** The ways in which reading a Makefile runs a command, writes a file, defines further rules, adds to each recipe,
+ * or may make the Makefile again with `%::`. */
 const ACTS_WHEN_READ =
   /\$[({](?:shell|eval|file)\s|^[\w. ]+!=|\.EXTRA_PREREQS|\bBASH_ENV\b|^% *::.*\w|^\s*[-s]?include\s/m;
 /** The usual calls of the shell that only ask for something. */
@@ -40,10 +42,7 @@ export function recipeOf(args: readonly string[], folder: string, variables: rea
   // make brings a Makefile up to date before any other target.
   const mayBeMade = (name: string): boolean => name === target || MAKEFILES.includes(name) || /^\$[^./]*$/.test(name);
   const [rule, ...further] = text.matchAll(RULE).filter(([, names = '', needed = '']) => {
-    // A rule for any name makes the Makefile only if it has other prerequisites than that file and patterns.
-    const makesMakefile =
-      names.trim() === '%' &&
-      (needed.replace(/;.*/, '').match(/\S+/g) ?? []).some((one) => !one.includes('%') && !MAKEFILES.includes(one));
+    const makesMakefile = names.trim() === '%' && mayOutdateMakefile(needed, folder);
     return makesMakefile || expand(names, definitions, 0).split(/\s+/).some(mayBeMade);
   });
   const [, names = '', prerequisites = '', recipe = ''] = rule ?? [];
@@ -51,6 +50,16 @@ export function recipeOf(args: readonly string[], folder: string, variables: rea
   // The environment can override a variable too, so using one counts as exporting it.
   const exports = EXPORTS.test(text) || recipe.includes('$') ? `export VARIABLES=${UNKNOWN}\n` : '';
   return exports + expand(recipe.replace(/^\t\s*@*/gm, ''), definitions, 0);
+}
+
+/** Returns whether the prerequisites of a rule for any name can make the Makefile out of date. */
+function mayOutdateMakefile(prerequisites: string, folder: string): boolean {
+  const names = prerequisites.replace(/;.*/, '').match(/\S+/g) ?? [];
+  return names.some((name) =>
+    name.includes('%')
+      ? MAKEFILES.some((makefile) => existsSync(resolve(folder, name.replace('%', makefile))))
+      : !MAKEFILES.includes(name),
+  );
 }
 
 /** Returns whether a setting names a shell of the system, and not a wrapper that may do anything. */

@@ -57,9 +57,10 @@ if [ -n "$QUORATE_TEST_STARTS" ]; then
   # shellcheck disable=SC1091 # The file is one of the step.
   [ "$_name" != cargo ] || (
     # The step that runs the tests finds the machine's toolchains, even if the script does not.
-    _toolchains=$RUSTUP_HOME
+    _toolchains=${RUSTUP_HOME:-$HOME/.rustup}
     . "$QUORATE_TEST_IN/find-rust.sh"
-    [ "$RUSTUP_HOME" = "$_toolchains" ] || export RUSTUP_AUTO_INSTALL=0
+    # Only the script's own toolchains may be added to.
+    [ "${RUSTUP_HOME:-$_toolchains}" = "$_toolchains" ] || export RUSTUP_AUTO_INSTALL=0
     . "$QUORATE_TEST_IN/earlier-builds.sh"
     ! quorate_may_build "$@" || quorate_use_builds "$(quorate_print_build_folder "$_program" "$@")"
   )

@@ -7,7 +7,7 @@
 # such as a generated one. The programs keep their times. Builds that are newer than the file STAMP stay current.
 quorate_outdate_builds() {
   [ ! -d "$1" ] || TZ=UTC find "$1/" \( -name .git -o -name node_modules \) -prune -o \
-    \( -path '*/.fingerprint/*/dep-*' -o -path '*/build/*/fingerprint/dep-*' \) -type f \
+    \( -path '*/.fingerprint/*/dep-*' -o -path '*/build/*/????????????????/fingerprint/dep-*' \) -type f \
     ${2:+! -newer "$2"} -exec touch -t 197001010000 {} + || :
 } 2>/dev/null
 
@@ -35,10 +35,12 @@ quorate_use_builds() {
 # `quorate_take_copied_builds FOLDER STAMP` prints the files of rustc that are newer than STAMP, but name another folder
 # as their output. It makes them older, so that each is printed once.
 quorate_take_copied_builds() {
-  find "$1/" -name '*-????????????????.d' -type f -newer "$2" -exec grep -LF "$1/" {} + | while IFS= read -r _file; do
-    TZ=UTC touch -t 197001010000 "$_file"
-    printf '%s\n' "$_file"
-  done
+  _hex='[0-9a-f][0-9a-f][0-9a-f][0-9a-f]'
+  find "$1/" -name "*-$_hex$_hex$_hex$_hex.d" -type f -newer "$2" -exec grep -LF "${1%/}/" {} + |
+    while IFS= read -r _file; do
+      TZ=UTC touch -t 197001010000 "$_file"
+      printf '%s\n' "$_file"
+    done
 } 2>/dev/null
 
 # `quorate_may_build ARGUMENT...` fails for the usual calls of Cargo that build nothing.

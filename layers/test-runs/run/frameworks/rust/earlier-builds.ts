@@ -29,8 +29,8 @@ export function findWorkspaces(folder: string): readonly string[] {
 }
 
 /**
- * Adds to the step of a script what outdates the builds in the project, and in the usual folders of its workspaces. The shim of Cargo
- * does that for each call, but a Python program, or a script that extends `PATH`, bypasses the shim.
+ * Makes a script's step first outdate the builds in the project, and in the usual folders of its workspaces. The shim
+ * of Cargo does that for each call, but a Python program, or a script that extends `PATH`, bypasses the shim.
  */
 export function outdatingBuilds(step: TestStep, workspaces: readonly string[]): TestStep {
   const findCargo = '. "$QUORATE_TEST_IN/find-rust.sh"; export RUSTUP_AUTO_INSTALL=0';

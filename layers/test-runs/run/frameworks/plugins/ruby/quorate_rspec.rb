@@ -8,7 +8,8 @@ module QuorateRSpec
   REMARKS = File.open(File.join(QuorateStep::OUT, 'remarks.jsonl'), 'ab').tap { |file| file.sync = true }
   # RSpec sends these to its listeners after the last example.
   LAST_NOTIFICATIONS = %i[stop start_dump dump_pending dump_failures deprecation_summary dump_summary seed close].freeze
-  EXAMPLE_NOTIFICATIONS = %i[example_finished example_passed example_pending example_failed example_group_finished].freeze
+  EXAMPLE_NOTIFICATIONS =
+    %i[example_finished example_passed example_pending example_failed example_group_finished].freeze
 
   class << self
     # Returns the file that RSpec was loading when the group was defined, even if a helper in another file has defined

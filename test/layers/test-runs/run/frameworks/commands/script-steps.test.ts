@@ -76,6 +76,7 @@ it.each<[string, Record<string, string>, boolean]>([
   ['make test', { Makefile: 'test:\n\tpytest\n%:: FORCE\n\t./migrate\nFORCE: ;\n' }, false],
   ['make test', { Makefile: 'test:\n\tpytest\n%: Makefile\n\tsphinx-build\n%: %.c\n\tcc\n' }, true],
   ['sh ci.sh', { 'ci.sh': '. "$PWD"/tools/bin/activate\npytest', 'tools/bin/activate': './migrate' }, false],
+  ['make test', { Makefile: 'test:\n\tpytest\n%: %.in\n\t./configure\n', 'Makefile.in': '' }, false],
   ['env WORKSPACE=/jenkins npm test', npm('jest'), true],
   ['env npm_config_workspaces=true npm test', npm('jest'), false],
   ['npm test', { ...npm('jest'), '.npmrc': 'workspaces=true' }, false],
