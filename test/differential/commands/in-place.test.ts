@@ -632,13 +632,14 @@ execute_from_command_line(['runtests', 'test', '--settings=settings'])`,
   expect(run.report.batches).toHaveLength(2);
 });
 
-test.each(['--detectOpenHandles', '--runner=./runner.js'])(
+test.each(['--detectOpenHandles', '--runner=./runner.js', '--globalTeardown=./teardown.js'])(
   'jest %s keeps its files together',
   needs('jest'),
   async (flag) => {
     const jestRunner = `require(require('node:module').createRequire(require('node:fs').realpathSync(process.argv[1])).resolve('jest-runner'))`;
     const files = {
       'package.json': '{}',
+      'teardown.js': 'module.exports = () => {};',
       'runner.js': `module.exports = class extends ${jestRunner}.default { isSerial = true; };`,
       'a.test.js': "test('a', () => {})",
       'b.test.js': "test('b', () => {})",

@@ -118,11 +118,13 @@ async function list(found, workers, options) {
   const thresholds = hasThresholds() && !mergesCoverage() && !batch.runsAll && batch.THRESHOLDS;
   if (thresholds && !batch.options.needsList) batch.runWhole(thresholds);
   if (Number(jest.users.testFailureExitCode) !== 1) batch.runWhole('it sets `testFailureExitCode`');
+  const configs = [jest.users, ...found.map(({ context }) => context.config)];
   const serial =
     thresholds ||
     (!testSequencer.includes('/@jest/test-sequencer/') && 'a sequencer') ||
     (workers === '1' && '--runInBand or `maxWorkers: 1`') ||
     (jest.users.detectOpenHandles && '--detectOpenHandles') ||
+    (configs.some((config) => config.globalTeardown) && 'a global teardown') ||
     (found.some(({ context }) => !context.config.runner.includes('/jest-runner/')) && 'a runner') ||
     batch.unknownReporter([...(reporters ?? []), testResultsProcessor]);
   // A sequencer may also leave files out.
