@@ -51,7 +51,18 @@ test.for([
     'setup.mjs': `export default () => { if ('${broken}'.includes(process.env.QUORATE_TEST_WORKER)) throw new Error('no database'); };`,
     'vitest.config.mjs': "export default { test: { globals: true, globalSetup: './setup.mjs' } };",
   };
-  const run = await runScript(files, 'vitest run');
+  const run = await runScript(files, 'vitest run', ['--split', 'file']);
   expect(run.code, run.printed).toBe(code);
   if (code !== 0) expect(run.printed).toContain('no database');
+});
+
+test('vitest keeps its files together for the teardown of a global setup', async () => {
+  const files = {
+    ...filesOf('*.test.mjs', "test('passes', () => {});"),
+    'setup.mjs': 'export default () => () => {};',
+    'vitest.config.mjs': "export default { test: { globals: true, globalSetup: './setup.mjs' } };",
+  };
+  const run = await runScript(files, 'vitest run');
+  expect(run.printed).toContain('because of a global setup');
+  expect(run.report.batches).toHaveLength(1);
 });

@@ -56,7 +56,7 @@ export function correctionScript({ corrections }: Pick<ProjectFiles, 'correction
 }
 
 /**
- * Returns a script that gives the sources modification times in the same order as `timeInCopy` does. With equal
+ * Returns a script that gives the sources modification times in the order that they have in a local copy. With equal
  * times, make would not rebuild a program that was built before the last edit. With `--prepare`, the ignored files get
  * the oldest times, so that it builds them again, and the folders stay new, because it may change their contents.
  */

@@ -12,8 +12,10 @@ const RULE =
   /^ *([^\s#=:][^\n#=:]*):(?![:=])([^\n#]*).*\n((?:(?:\t| *(?:#|ifn?(?:eq|def)\b|else\b|endif\b)).*\n?|\s*\n)*)/gm;
 /** The ways in which a Makefile changes the environment of its recipes, or fails before they start. */
 const EXPORTS = /^\s*(?:export|\.EXPORT_ALL|(?:LD_\w+|PATH|SHELL) *[:?+]*=)|\$[({]error\s/m;
-/** The ways in which reading a Makefile runs a command, writes a file, defines further rules, adds to each recipe,
- * or may make the Makefile again with `%::`. */
+/**
+ * The ways in which reading a Makefile runs a command, writes a file, defines further rules, adds to each recipe, or
+ * remakes the Makefile with `%::`.
+ */
 const ACTS_WHEN_READ =
   /\$[({](?:shell|eval|file)\s|^[\w. ]+!=|\.EXTRA_PREREQS|\bBASH_ENV\b|^% *::.*\w|^\s*[-s]?include\s/m;
 /** The usual calls of the shell that only ask for something. */

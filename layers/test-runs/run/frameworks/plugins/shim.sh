@@ -59,7 +59,7 @@ if [ -n "$QUORATE_TEST_STARTS" ]; then
     # The step that runs the tests finds the machine's toolchains, even if the script does not.
     _toolchains=${RUSTUP_HOME:-$HOME/.rustup}
     . "$QUORATE_TEST_IN/find-rust.sh"
-    # Only the script's own toolchains may be added to.
+    # rustup must not install a toolchain into a home that the script itself does not use.
     [ "${RUSTUP_HOME:-$_toolchains}" = "$_toolchains" ] || export RUSTUP_AUTO_INSTALL=0
     . "$QUORATE_TEST_IN/earlier-builds.sh"
     ! quorate_may_build "$@" || quorate_use_builds "$(quorate_print_build_folder "$_program" "$@")"

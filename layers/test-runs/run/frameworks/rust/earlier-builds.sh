@@ -91,7 +91,7 @@ quorate_leave_builds() {
   done <"$QUORATE_TEST_IN/cargo-folders"
 }
 
-# `quorate_leave_builds_at_end` sets the traps of the step. Only bash runs that for EXIT when a signal ends it.
+# `quorate_leave_builds_at_end` sets the traps of the step. Unlike bash, dash skips the EXIT trap on a signal.
 quorate_leave_builds_at_end() {
   trap quorate_leave_builds EXIT
   trap 'exit 130' INT

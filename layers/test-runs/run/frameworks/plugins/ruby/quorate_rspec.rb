@@ -51,7 +51,7 @@ module QuorateRSpec
       listeners.any? { |one| !one.class.name.to_s.start_with?('RSpec::Core::') } || own_example_listener?(config)
     end
 
-    # Those of gems do not count, because they usually only show the progress.
+    # Returns whether the project listens to single examples. Listeners of gems usually only show the progress.
     def own_example_listener?(config)
       EXAMPLE_NOTIFICATIONS.any? do |name|
         listeners = config.reporter.registered_listeners(name)
