@@ -31,3 +31,36 @@ it('passes on why its job does not start, and ends that report when the job runs
   expect(stderr).toBe('cannot start\n');
   expect(JSON.parse(stdout)).toMatchObject({ builds_dir: '/job/builds' });
 });
+
+/** A fake `quorate` whose job is listed as running. The first `exec` loses its connection if the file `lost` exists. */
+const QUORATE_WITH_EXEC = `#!/bin/sh
+case $1 in
+submit) echo id ;;
+status) echo '{"state":"running"}' ;;
+exec)
+  if [ -e lost ]; then rm lost; exit 3; fi
+  while [ "$1" != -- ]; do shift; done
+  shift
+  exec "$@"
+  ;;
+esac`;
+
+it.for([
+  { cause: 'its script', files: [], code: 11 },
+  { cause: 'the connection', files: ['lost'], code: 12 },
+])('tells gitlab-runner that a step has failed because of $cause', async ({ files, code }) => {
+  const folder = await makeTempFolder('executor');
+  onTestFinished(() => folder.remove());
+  await writeFile(join(folder.path, 'quorate'), QUORATE_WITH_EXEC, { mode: 0o755 });
+  await writeFile(join(folder.path, 'step'), 'cd /; exit 3');
+  for (const file of files) await writeFile(join(folder.path, file), '');
+  const env = {
+    PATH: `${folder.path}:${process.env['PATH']}`,
+    CUSTOM_ENV_CI_JOB_ID: '1',
+    CUSTOM_ENV_CI_SERVER_URL: 'url',
+    BUILD_FAILURE_EXIT_CODE: '11',
+    SYSTEM_FAILURE_EXIT_CODE: '12',
+  };
+  const step = promisify(execFile)(EXECUTOR, ['run', 'step', 'step_script'], { cwd: folder.path, env });
+  await expect(step).rejects.toMatchObject({ code });
+});

@@ -114,6 +114,8 @@ describe('the command line', () => {
     expect(await step(`cat ${builds}/file; exit 7`)).toMatchObject({ code: 11, stdout: "it's\n" });
     expect(await readFile(env.BUILD_EXIT_CODE_FILE, 'utf8')).toBe('7\n');
     await call('cleanup');
+    const { id } = JSON.parse((await quorate(['jobs', '--label', 'gitlab-job=42', '--json'])).stdout) as JobView;
+    await quorate(['wait', id]);
     expect(await step('true')).toMatchObject({ code: 12 });
   });
 
