@@ -46,7 +46,7 @@ export async function detectNodeTest(request: FrameworkRequest): Promise<Framewo
         splitsOnlyToFilter: request.splitsOnlyToFilter,
         reporters: args.join(' ').match(/(?<=--test-reporter[= ])\S+/g) ?? [],
         hasThresholds: threshold !== undefined,
-        isSerial: lastFlagValue(args, /^--test-concurrency$/) === '1',
+        serialFlag: serialFlagOf(args),
         sharesProcess: lastFlagValue(args, /^--(experimental-)?test-isolation$/) === 'none',
       },
       list: `${SET_PATH}\n${shellWords(program)} ${REPORTER} ${listed}`,
@@ -60,6 +60,12 @@ export async function detectNodeTest(request: FrameworkRequest): Promise<Framewo
       },
     }),
   };
+}
+
+/** Returns the flag that keeps all files in one batch, if there is one. A global teardown may check all tests. */
+function serialFlagOf(args: readonly string[]): string | undefined {
+  if (lastFlagValue(args, /^--test-concurrency$/) === '1') return '--test-concurrency=1';
+  return lastFlagValue(args, /^--test-global-setup$/) === undefined ? undefined : '--test-global-setup';
 }
 
 /**

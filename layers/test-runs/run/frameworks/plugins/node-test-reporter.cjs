@@ -7,7 +7,7 @@ const { resolve } = require('node:path');
 const { inspect } = require('node:util');
 const batch = require('./batch.cjs');
 
-const { isSerial, reporters, sharesProcess, hasThresholds } = batch.options;
+const { serialFlag, reporters, sharesProcess, hasThresholds } = batch.options;
 const CAN_SKIP = process.allowedNodeEnvironmentFlags.has('--test-skip-pattern');
 /** @type {(path: string) => string} */
 const idOf = (path) => batch.pathOf(resolve(path));
@@ -25,7 +25,7 @@ function list() {
     throw new Error('it is only listed');
   });
   process.on('exit', () => {
-    const serial = (sharesProcess && '--test-isolation=none') || (isSerial && '--test-concurrency=1');
+    const serial = (sharesProcess && '--test-isolation=none') || serialFlag;
     const paths = { count: process.argv.length - 1, areGlobs: parseInt(process.versions.node) > 20 };
     const undivided = files.length === 0 && 'node finds no tests';
     const reason = hasThresholds ? batch.THRESHOLDS : serial || batch.unknownReporter(reporters);

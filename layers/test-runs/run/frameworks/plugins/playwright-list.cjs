@@ -100,6 +100,16 @@ function limitsOfRun(config, written) {
 }
 
 /**
+ * Returns the hook that follows all tests and may check them, if there is one. Only running a global setup shows whether
+ * it returns a teardown.
+ * @type {(config: FullConfig, hasTeardownProject: boolean) => string | false}
+ */
+function lastHookOf({ globalSetup, globalTeardown }, hasTeardownProject) {
+  if (globalTeardown) return 'a global teardown';
+  return globalSetup ? 'a global setup' : hasTeardownProject && 'a teardown project';
+}
+
+/**
  * Returns whether the reports of the batches are merged, which needs a reporter that writes a file and no custom one.
  * @param {unknown[]} reporters names or paths, each alone or in a pair with its options
  */
@@ -118,6 +128,7 @@ async function list(config, root) {
   const limits = limitsOfRun(config, written);
   const support = new Set(root.suites.flatMap(({ title }) => supportOf(title, config)));
   const listed = root.suites.filter(({ title }) => !support.has(title));
+  const hasTeardownProject = config.projects.some(({ teardown }) => support.has(teardown));
   const hasCostlyStart = hasServers || support.size > 0;
   const only = new Set(root.suites.flatMap(focused));
 
@@ -127,6 +138,7 @@ async function list(config, root) {
   const isLimited = ({ title }) => String(written.projects?.find(({ name = '' }) => name === title)?.workers) === '1';
   const serialSetting = (project) =>
     batch.unknownReporter(reporters) ||
+    lastHookOf(config, hasTeardownProject) ||
     (isLimited(project) && "a project's `workers: 1`") ||
     (!options.hasConsent && limits.includes(ONE_WORKER) && ONE_WORKER);
   const isSerial = (project) => !batch.isSplitRequested && (isOneBatch || serialSetting(project));
@@ -165,7 +177,7 @@ async function list(config, root) {
     updates: ['all', 'changed'].includes(config.updateSnapshots),
     undivided: [...only].some((test) => support.has(test.titlePath()[1])) && 'a setup project has a test with `.only`',
     // A teardown may fail because of any test of its batch, so passing in a retry without the others proves nothing.
-    sharesProcess: config.projects.some(({ teardown }) => support.has(teardown)),
+    sharesProcess: hasTeardownProject,
     forbidsRetries: config.failOnFlakyTests,
     ...(hasCostlyStart && { hasCostlyStart, startupMs: COSTLY_START_MS }),
     allowsEmpty: options.allowsEmpty,
