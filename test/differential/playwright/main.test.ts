@@ -37,7 +37,7 @@ describe('with Playwright', needs('playwright'), () => {
         for (const page of process.env.PAGES?.split(',') ?? []) test(page, () => expect(page).toBe('home'));`,
     },
     command: ['playwright', 'test'],
-    flags: ['--retries', '0'],
+    flags: ['--retries', '0', '--split', 'test'],
     ends: 'failed',
     reference: REFERENCE,
   });
@@ -45,7 +45,7 @@ describe('with Playwright', needs('playwright'), () => {
   compareWithFramework('Playwright with a server and setup projects', {
     files: { ...application(String.raw`wait: { stdout: /port (?<port>\d+)/ }`), 'reporter.js': REPORTER },
     command: ['playwright', 'test'],
-    flags: ['--retries', '0'],
+    flags: ['--retries', '0', '--split', 'file'],
     ends: 'passed',
     reference: REFERENCE,
   });

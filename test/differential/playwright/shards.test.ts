@@ -27,7 +27,7 @@ describe('with Playwright', { ...needs('playwright'), timeout: TIMEOUT_MS }, () 
   test('gives a port to one worker of a network, and merges the reports of a run that fails', async () => {
     const failing = { 'c.spec.js': `${IMPORT} test('planted', () => expect(1).toBe(2));` };
     const { path } = await projectFolder({ ...application(reusing(String(await freePort()))), ...failing });
-    const flags = ['--local', '--no-history', '--workers=2', '--retries=0', '--batch-size=2'];
+    const flags = ['--local', '--no-history', '--workers=2', '--retries=0', '--split=file', '--batch-size=2'];
     const env = { PATH: process.env['PATH'] ?? '', HOME: process.env['HOME'] ?? '' };
     const { code, stdout, stderr } = await startHere(['test', '-C', path, ...flags, '--', 'npm', 'test'], env).ended;
     expect(code, stdout + stderr).toBe(1);
