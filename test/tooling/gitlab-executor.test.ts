@@ -32,7 +32,10 @@ it('passes on why its job does not start, and ends that report when the job runs
   expect(JSON.parse(stdout)).toMatchObject({ builds_dir: '/job/builds' });
 });
 
-/** A fake `quorate` whose job is listed as running. The first `exec` loses its connection if the file `lost` exists. */
+/**
+ * A fake `quorate` whose job is listed as running. `exec` starts its command in a new process group. The first `exec`
+ * loses its connection if the file `lost` exists.
+ */
 const QUORATE_WITH_EXEC = `#!/bin/sh
 case $1 in
 submit) echo id ;;
@@ -41,18 +44,19 @@ exec)
   if [ -e lost ]; then rm lost; exit 3; fi
   while [ "$1" != -- ]; do shift; done
   shift
-  exec "$@"
+  exec node -e 'process.exitCode = child_process.spawnSync(process.argv[1], process.argv.slice(2), { stdio: "inherit", detached: true }).status ?? 1' -- "$@"
   ;;
 esac`;
 
 it.for([
-  { cause: 'its script', files: [], code: 11 },
-  { cause: 'the connection', files: ['lost'], code: 12 },
-])('tells gitlab-runner that a step has failed because of $cause', async ({ files, code }) => {
+  { cause: 'its script', script: 'cd /; exit 3', files: [], code: 11 },
+  { cause: 'a script that ends its process group', script: 'trap "kill 0" EXIT; exit 3', files: [], code: 11 },
+  { cause: 'the connection', script: 'exit 3', files: ['lost'], code: 12 },
+])('tells gitlab-runner that a step has failed because of $cause', async ({ script, files, code }) => {
   const folder = await makeTempFolder('executor');
   onTestFinished(() => folder.remove());
   await writeFile(join(folder.path, 'quorate'), QUORATE_WITH_EXEC, { mode: 0o755 });
-  await writeFile(join(folder.path, 'step'), 'cd /; exit 3');
+  await writeFile(join(folder.path, 'step'), script);
   for (const file of files) await writeFile(join(folder.path, file), '');
   const env = {
     PATH: `${folder.path}:${process.env['PATH']}`,
