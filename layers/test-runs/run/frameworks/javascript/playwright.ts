@@ -51,7 +51,9 @@ ${found.start} merge-reports "$QUORATE_TEST_IN/blobs" ${flags.map(quote).join(' 
         splitsOnlyToFilter: request.splitsOnlyToFilter,
         updatesFiles,
         hasConsent: request.hasConsent,
+        needsList: request.needsList,
         reporters: reporters?.split(','),
+        addedReporters: lastFlagValue(found.args, /^--add-reporter$/)?.split(',') ?? [],
         // A script of the user starts only the tests, so it cannot run `merge-reports`.
         canMerge: !found.isWrapped,
         allowsEmpty: found.args.some((word) => /^--(pass-with-no-tests|only-changed)/.test(word)),

@@ -27,7 +27,10 @@ function list() {
   process.on('exit', () => {
     const serial = (sharesProcess && '--test-isolation=none') || serialFlag;
     const paths = { count: process.argv.length - 1, areGlobs: parseInt(process.versions.node) > 20 };
-    const undivided = files.length === 0 && 'node finds no tests';
+    // The command may set the variable itself, as with `env`.
+    const hasHiddenFlags = process.env.NODE_OPTIONS?.includes('--test-');
+    const undivided =
+      (files.length === 0 && 'node finds no tests') || (hasHiddenFlags && 'NODE_OPTIONS has flags for its tests');
     const reason = hasThresholds ? batch.THRESHOLDS : serial || batch.unknownReporter(reporters);
     batch.listFiles(files, reason, { sharesProcess, paths, undivided });
     process.exitCode = 0;

@@ -46,8 +46,8 @@ function serialSetting({ config, vitest, vite }) {
   if (new Set(vitest.projects.map((one) => one.config.sequence.groupOrder)).size > 1) return '`sequence.groupOrder`';
   if (config.fileParallelism === false || root.fileParallelism === false) return '`fileParallelism: false`';
   if (!/^(Base|Random)Sequencer$/.test(root.sequence.sequencer.name)) return 'a sequencer';
-  // Only running a global setup shows whether it returns a teardown, which may check all tests.
-  if ([config.globalSetup ?? [], root.globalSetup ?? []].flat().length > 0) return 'a global setup';
+  // Only running a global setup shows whether it returns a teardown, which may check the tests of all projects.
+  if ([vitest, ...vitest.projects].flatMap((one) => one.config.globalSetup ?? []).length > 0) return 'a global setup';
   if (batch.unknownReporter(root.reporters)) return batch.unknownReporter(root.reporters);
   const pool = { ...root.poolOptions?.[config.pool], ...config.poolOptions?.[config.pool] };
   if (pool.singleFork || pool.singleThread || (pool.maxForks ?? pool.maxThreads) === 1) return 'a single worker';
