@@ -33,7 +33,7 @@ test('an environment file with other variables does not keep tests from being di
 test('PYTHONPATH in an environment file applies to pytest', needs('pytest'), async () => {
   const files = {
     '.env': 'PYTHONPATH=src',
-    dotenv: '#!/bin/sh\n[ -n "$PYTHONPATH" ] || export "$(cat .env)"\nexec "$@"',
+    dotenv: '#!/bin/sh\nprintenv PYTHONPATH || export "$(cat .env)"\nexec "$@"',
     'src/shop.py': '',
     'test_a.py': 'def test_a(): import shop',
   };
