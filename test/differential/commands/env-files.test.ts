@@ -30,13 +30,20 @@ test('an environment file with other variables does not keep tests from being di
   expect(run.report.batches).toHaveLength(2);
 });
 
-test('PYTHONPATH in an environment file applies to pytest', needs('pytest'), async () => {
-  const files = {
-    '.env': 'PYTHONPATH=src',
-    dotenv: '#!/bin/sh\nprintenv PYTHONPATH || export "$(cat .env)"\nexec "$@"',
-    'src/shop.py': '',
-    'test_a.py': 'def test_a(): import shop',
-  };
-  const run = await runScript(files, 'sh dotenv pytest', ['--retries', '0']);
-  expect(run.code, run.printed).toBe(0);
-});
+test.for(['dotenv -- mocha', 'npm test', 'make'])(
+  'dotenv gives NODE_OPTIONS to the tests of `%s`, which are still divided',
+  needs('dotenv', 'mocha'),
+  async (command) => {
+    const source = "it('is strict', () => require('node:assert')(process.throwDeprecation));";
+    const files = {
+      ...packageWith('dotenv -- mocha'),
+      Makefile: 'all:\n\tnpm test\n',
+      '.env': 'NODE_OPTIONS=--throw-deprecation',
+      'test/a.js': source,
+      'test/b.js': source,
+    };
+    const run = await runScript(files, command, ['--retries', '0']);
+    expect(run.cases, run.printed).toEqual(['test/a.js#is strict passed', 'test/b.js#is strict passed']);
+    expect(run.report.batches).toHaveLength(2);
+  },
+);

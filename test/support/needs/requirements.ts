@@ -117,6 +117,7 @@ export const REQUIREMENTS = {
   mocha: program('mocha', 'npm', 'mocha@12.0.3'),
   nextest: program('cargo-nextest', 'conda', 'cargo-nextest=0.9.132'),
   nyc: program('nyc', 'npm', 'nyc@18.0.0'),
+  dotenv: program('dotenv', 'npm', 'dotenv-cli@11.1.0'),
   playwright: { probe: 'grep -q "env node" "$(command -v playwright)"', packages: { npm: '@playwright/test@1.66.1' } },
   pnpm: program('pnpm', 'npm', 'pnpm@12.31.0'),
   yarn: program('yarn', 'npm', 'yarn@1.22.22'),

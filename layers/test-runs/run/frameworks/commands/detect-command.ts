@@ -12,7 +12,6 @@ import { startsOwnProgram } from './own-program.ts';
 import { shapeOf } from './script-steps.ts';
 import { scriptFramework } from './script.ts';
 import { detectTox } from './tox.ts';
-import { isInEnvFile } from './variable-defaults.ts';
 import { orWhole, undivided } from './whole-command.ts';
 
 /**
@@ -35,11 +34,7 @@ export async function detectCommand(request: FrameworkRequest, detect: Detect): 
       (await detect(inner));
     return found && noticingNewEnvironment(found);
   };
-  const isScript =
-    runsScripts(request.command) ||
-    runsInSeveralPackages(request) ||
-    startsOwnProgram(request) ||
-    needsUnsetVariable(request);
+  const isScript = runsScripts(request.command) || runsInSeveralPackages(request) || startsOwnProgram(request);
   const direct = request.name === null && isScript ? null : await orWhole(detectAny)(request);
   const framework =
     direct ?? detectCtest(request, (reason) => undivided(request, reason)) ?? (await detectGoogleTestInScript(request));
@@ -68,11 +63,6 @@ async function detectGoogleTestInScript(request: FrameworkRequest): Promise<Fram
 function runsScripts(command: readonly string[]): boolean {
   const found = findProgram(command, /^(p?npm|yarn|g?make)$/);
   return found !== null && found.args[0] !== 'exec';
-}
-
-/** Returns whether the variable that loads a framework's plugin would hide the value in the command's environment file. */
-function needsUnsetVariable({ command, folder }: FrameworkRequest): boolean {
-  return (['NODE_OPTIONS', 'PYTHONPATH'] as const).some((name) => isInEnvFile(name, command.join(' '), folder));
 }
 
 /** Returns whether a package manager starts its program once in each of several packages. */

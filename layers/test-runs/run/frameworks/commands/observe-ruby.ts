@@ -1,8 +1,7 @@
 import { globSync, readFileSync } from 'node:fs';
 import type { TestStep } from '../common/framework.ts';
 import { RAILS_PLUGIN } from '../ruby/rails.ts';
-import { givesDefault } from './variable-defaults.ts';
-import { textOfFiles } from './whole-command.ts';
+import { defaultOf, textOfFiles } from './whole-command.ts';
 
 const OBSERVER = readFileSync(new URL('../plugins/ruby/quorate_observe.rb', import.meta.url), 'utf8');
 /**
@@ -15,6 +14,7 @@ const REQUIRE_OBSERVER = `case $QUORATE_TEST_IN in
 esac
 for _spring in bin/spring */bin/spring; do [ ! -f "$_spring" ] || export DISABLE_SPRING=1; done`;
 
+const DEFAULT_RUBYOPT = defaultOf('RUBYOPT');
 /** The usual files in which Ruby gives a variable a default. */
 const SETTINGS = ['Rakefile', 'bin/ci', '.env', '.env.test'];
 /** A Ruby of another user would fail, because it cannot read the observer. */
@@ -26,7 +26,7 @@ const CHANGES_USER = /(?<![\w-])(?:su|su-exec|gosu|runuser|setpriv|chpst)\s/;
  */
 export function mayObserveRuby(folder: string, code: string): boolean {
   const isRuby = globSync('{,*/}{Gemfile,Rakefile,.rspec,bin/rails,bin/rspec}', { cwd: folder }).length > 0;
-  if (!isRuby || givesDefault('RUBYOPT', code, folder) || CHANGES_USER.test(code)) return false;
+  if (!isRuby || DEFAULT_RUBYOPT.test(code) || CHANGES_USER.test(code)) return false;
   return !textOfFiles(folder, SETTINGS).includes('RUBYOPT');
 }
 

@@ -17,13 +17,19 @@ import { readCargoText } from '../rust/libtest-output.ts';
 import { observePython } from '../python.ts';
 import { NEW_ENVIRONMENT_WORDS } from './new-environment.ts';
 import { readSkippedEnvironments } from './skipped-environments.ts';
-import { givesDefault } from './variable-defaults.ts';
 
 const FUNCTIONS = shellCode(readFileSync(new URL('./whole-command.sh', import.meta.url), 'utf8'));
 
 /** Matches a command that asks its framework to update snapshots. */
 export const ASKS_FOR_UPDATE =
   /\s(--snapshot-update|--update-?[sS]napshots?|--test-update-snapshots)\b|\b(jest|vitest|ava)\b.*\s(-u|--update)\b/;
+/** Matches a script that gives a variable a default, which would not apply once an observer has set the variable. */
+export const defaultOf = (name: string): RegExp =>
+  new RegExp(
+    String.raw`${name}\s*\?=|\{${name}:?[-=?][^}]|((-z|! -[nv]) +"?\$?\{?|ifndef +)${name}\b|${name}\}?" *\]+ *\|\|`,
+  );
+const DEFAULT_PYTHONPATH = defaultOf('PYTHONPATH');
+const DEFAULT_OPTIONS = defaultOf('NODE_OPTIONS');
 const FAILS_ON_FLAKY = /--fail-on-flaky-tests|failOnFlakyTests(?!:\s*false)/;
 const PLAYWRIGHT_FILES = ['ts', 'js', 'mts', 'mjs', 'cts', 'cjs'].map((ending) => `playwright.config.${ending}`);
 
@@ -65,9 +71,8 @@ export function wholeCommand(command: WholeCommand, reason: string | null, obser
     },
     run() {
       const text = `${command.source}\n${command.code ?? ''}`;
-      const python = givesDefault('PYTHONPATH', text, command.folder) ? undefined : observePython(command.id);
-      const step = runWhole(command.script, python);
-      if (givesDefault('NODE_OPTIONS', text, command.folder)) return step;
+      const step = runWhole(command.script, DEFAULT_PYTHONPATH.test(text) ? undefined : observePython(command.id));
+      if (DEFAULT_OPTIONS.test(text)) return step;
       const { script, files } = observeJavaScript(command.id);
       return { ...step, script: `${script}\n${step.script}`, files: { ...step.files, ...files } };
     },

@@ -22,8 +22,8 @@ function detach() {
   return true;
 }
 
-function attach() {
-  const main = existsSync(process.argv[1] ?? '') ? realpathSync(process.argv[1]) : '';
+/** @param {string} main the real path of the main module */
+function attach(main) {
   if (env.NODE_TEST_CONTEXT) detach();
   else if (main.endsWith('/vitest/vitest.mjs')) {
     detach();
@@ -42,6 +42,8 @@ function attach() {
 
 // A script may pass on NODE_OPTIONS without our other variables.
 if (env.QUORATE_TEST_OUT && require('node:worker_threads').isMainThread) {
+  const main = existsSync(process.argv[1] ?? '') ? realpathSync(process.argv[1]) : '';
+  require('./env-files.cjs').applyEnvFiles(main, OPTION);
   if (env.QUORATE_TEST_STARTS) require('./script-start.cjs');
-  attach();
+  attach(main);
 }

@@ -1,0 +1,54 @@
+// Lets NODE_OPTIONS in an environment file apply. Programs that load such a file prefer the variables that are already
+// set, so the option that loads our plugins would hide the file's value.
+
+const { ChildProcess } = require('node:child_process');
+const { existsSync, readFileSync } = require('node:fs');
+const util = require('node:util');
+
+const { env, execArgv } = process;
+const LOADER = /\/node_modules\/(dotenv[\w-]*|@dotenvx\/dotenvx|env-cmd)\//;
+const FILE_FLAG = /^--env-file(?:-if-exists)?(?:=(.*))?$/s;
+const PREFIX = 'NODE_OPTIONS=';
+
+/** Returns the NODE_OPTIONS of the last file of `node --env-file` that has the variable. */
+function optionsOfFiles() {
+  const paths = execArgv.flatMap((word, at) => {
+    const flag = FILE_FLAG.exec(word);
+    return flag ? [flag[1] ?? execArgv[at + 1]] : [];
+  });
+  return paths
+    .filter((path) => existsSync(path))
+    .map((path) => util.parseEnv?.(readFileSync(path, 'utf8')).NODE_OPTIONS)
+    .findLast((options) => options !== undefined);
+}
+
+/**
+ * Unsets the variable in this process, and adds the option to the value that its children get.
+ * @param {string} option
+ */
+function hideFromLoader(option) {
+  delete env.NODE_OPTIONS;
+  const spawn = Reflect.get(ChildProcess.prototype, 'spawn');
+  ChildProcess.prototype.spawn = function (child) {
+    // dotenvx loads the file in a native program. The shim of `node` then restores the option.
+    if (child.file.includes('/@dotenvx/')) return spawn.call(this, child);
+    const pair = child.envPairs.find((one) => one.startsWith(PREFIX)) ?? PREFIX;
+    child.envPairs = [...child.envPairs.filter((one) => one !== pair), pair.includes(option) ? pair : pair + option];
+    return spawn.call(this, child);
+  };
+}
+
+/**
+ * Gives environment files their effect, if the variable is set only because of our option. Node reads its options
+ * before it runs any code, so a process with such a file starts again.
+ * @param {string} main the real path of the main module
+ * @param {string} option begins with a blank
+ */
+exports.applyEnvFiles = (main, option) => {
+  if (env.NODE_OPTIONS?.trim() !== option.trim()) return;
+  // A new start would lose the channel to a parent.
+  const options = process.channel ? undefined : optionsOfFiles()?.trim();
+  const words = [process.argv0, ...execArgv, ...process.argv.slice(1)];
+  if (options) process.execve?.(process.execPath, words, { ...env, NODE_OPTIONS: options + option });
+  else if (LOADER.test(main)) hideFromLoader(option);
+};
