@@ -2,11 +2,12 @@
 // set, so the option that loads our plugins would hide the file's value.
 
 const { ChildProcess } = require('node:child_process');
-const { existsSync, readFileSync } = require('node:fs');
+const { readFileSync, statSync } = require('node:fs');
 const util = require('node:util');
 
 const { env, execArgv } = process;
-const LOADER = /\/node_modules\/(dotenv[\w-]*|@dotenvx\/dotenvx|env-cmd)\//;
+const LOADER = /\/node_modules\/(dotenv[\w-]*|env-cmd)\//;
+const DOTENVX = '/node_modules/@dotenvx/dotenvx/';
 const FILE_FLAG = /^--env-file(?:-if-exists)?(?:=(.*))?$/s;
 const PREFIX = 'NODE_OPTIONS=';
 
@@ -16,8 +17,9 @@ function optionsOfFiles() {
     const flag = FILE_FLAG.exec(word);
     return flag ? [flag[1] ?? execArgv[at + 1]] : [];
   });
+  // A pipe cannot be read twice.
   return paths
-    .filter((path) => existsSync(path))
+    .filter((path) => statSync(path, { throwIfNoEntry: false })?.isFile())
     .map((path) => util.parseEnv?.(readFileSync(path, 'utf8')).NODE_OPTIONS)
     .findLast((options) => options !== undefined);
 }
@@ -30,8 +32,6 @@ function hideFromLoader(option) {
   delete env.NODE_OPTIONS;
   const spawn = Reflect.get(ChildProcess.prototype, 'spawn');
   ChildProcess.prototype.spawn = function (child) {
-    // dotenvx loads the file in a native program. The shim of `node` then restores the option.
-    if (child.file.includes('/@dotenvx/')) return spawn.call(this, child);
     const pair = child.envPairs.find((one) => one.startsWith(PREFIX)) ?? PREFIX;
     child.envPairs = [...child.envPairs.filter((one) => one !== pair), pair.includes(option) ? pair : pair + option];
     return spawn.call(this, child);
@@ -46,9 +46,11 @@ function hideFromLoader(option) {
  */
 exports.applyEnvFiles = (main, option) => {
   if (env.NODE_OPTIONS?.trim() !== option.trim()) return;
-  // A new start would lose the channel to a parent.
-  const options = process.channel ? undefined : optionsOfFiles()?.trim();
-  const words = [process.argv0, ...execArgv, ...process.argv.slice(1)];
+  // A new start would lose the channel to a parent, and the permission model forbids it.
+  const options = process.channel || process.permission ? undefined : optionsOfFiles()?.trim();
+  const words = [process.argv0, ...execArgv, '--', ...process.argv.slice(1)];
   if (options) process.execve?.(process.execPath, words, { ...env, NODE_OPTIONS: options + option });
   else if (LOADER.test(main)) hideFromLoader(option);
+  // dotenvx loads the file in a native program. In a script, the shim of `node` then restores the option.
+  else if (main.includes(DOTENVX) && env.QUORATE_TEST_STARTS) delete env.NODE_OPTIONS;
 };

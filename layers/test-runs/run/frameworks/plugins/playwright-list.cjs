@@ -137,11 +137,11 @@ async function list(config, root) {
   const isOneBatch = process.env.QUORATE_TEST_WORKERS === '1' && (hasCostlyStart || limits.length > 0);
   // The limit of a project protects something that its tests share, such as an account.
   const isLimited = ({ title }) => String(written.projects?.find(({ name = '' }) => name === title)?.workers) === '1';
-  const serialSetting = (project) =>
-    batch.unknownReporter([...reporters, ...options.addedReporters]) ||
+  const settingOfAll =
+    batch.unknownReporter([...reporters, ...(options.addedReporters ?? [])]) ||
     lastHook ||
-    (isLimited(project) && "a project's `workers: 1`") ||
     (!options.hasConsent && limits.includes(ONE_WORKER) && ONE_WORKER);
+  const serialSetting = (project) => settingOfAll || (isLimited(project) && "a project's `workers: 1`");
   const isSerial = (project) => !batch.isSplitRequested && (isOneBatch || serialSetting(project));
 
   const fileOf = (test) => relative(config.rootDir, test.location.file);
@@ -149,9 +149,8 @@ async function list(config, root) {
   if (ofHelper) batch.runWhole(`Playwright cannot select the tests that the helper ${fileOf(ofHelper)} declares`);
 
   // A batch has one process, so a batch with all files could miss a timeout that was meant for several.
-  const setting = listed.map(serialSetting).find(Boolean);
-  if (setting && config.globalTimeout > 0 && config.workers > 1 && !batch.isSplitRequested && !options.needsList)
-    batch.runWhole(`it has ${setting} and a \`globalTimeout\`; to divide it, add --split file`);
+  if (settingOfAll && config.globalTimeout > 0 && config.workers > 1 && !batch.isSplitRequested && !options.needsList)
+    batch.runWhole(`it has ${settingOfAll} and a \`globalTimeout\`; to divide it, add --split file`);
 
   const owners = {};
   const tests = listed.flatMap((project) => {
@@ -176,7 +175,10 @@ async function list(config, root) {
   const asShards = `each batch has its own ${limits.join(' and ')}, as a shard does; if files depend on each other, add --workers 1`;
   batch.limitFailures(config.maxFailures);
   batch.list(tests, {
-    notices: [batch.serialNotice(setting), limits.length > 0 && !listed.every(isSerial) && asShards],
+    notices: [
+      batch.serialNotice(listed.map(serialSetting).find(Boolean)),
+      limits.length > 0 && !listed.every(isSerial) && asShards,
+    ],
     updates: ['all', 'changed'].includes(config.updateSnapshots),
     undivided: [...only].some((test) => support.has(test.titlePath()[1])) && 'a setup project has a test with `.only`',
     // A teardown may fail because of any test of its batch, so passing in a retry without the others proves nothing.
