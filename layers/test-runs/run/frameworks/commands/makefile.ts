@@ -29,8 +29,7 @@ const QUESTION =
  */
 export function recipeOf(args: readonly string[], folder: string, variables: readonly string[]): string | null {
   const [target, ...others] = args.filter((word) => !/^(?:-s|-j\d*|\w+=.*)$/.test(word));
-  const found = MAKEFILES.map((name) => readTextOrEmpty(resolve(folder, name))).find((text) => text !== '') ?? '';
-  const text = found.replace(/\\\r?\n/g, ' ');
+  const text = readMakefile(folder);
   const outsideRecipes = text.replace(RULE, (rule) => rule.replace(/^\t.*/gm, '')).replace(/^\s*#.*/gm, '');
   if (target === undefined || others.length > 0 || ACTS_WHEN_READ.test(outsideRecipes.replace(QUESTION, '')))
     return null;
@@ -52,6 +51,35 @@ export function recipeOf(args: readonly string[], folder: string, variables: rea
   // The environment can override a variable too, so using one counts as exporting it.
   const exports = EXPORTS.test(text) || recipe.includes('$') ? `export VARIABLES=${UNKNOWN}\n` : '';
   return exports + expand(recipe.replace(/^\t\s*@*/gm, ''), definitions, 0);
+}
+
+/** Returns the recipes that make may run for these arguments: those of their targets and of all prerequisites. */
+export function reachableRecipes(args: readonly string[], folder: string): string {
+  const text = readMakefile(folder);
+  const wordsOf = (code: string): readonly string[] => expand(code, text, 0).match(/\S+/g) ?? [];
+  const rules = Array.from(text.matchAll(RULE), ([, names = '', needed = '', recipe = '']) => ({
+    names: wordsOf(names),
+    needed: wordsOf(needed),
+    recipe,
+  }));
+  const rulesOf = (target: string): typeof rules => rules.filter(({ names }) => names.includes(target));
+  const asked = args.flatMap(rulesOf);
+  const reached = new Set(
+    asked.length > 0 ? asked : rules.filter(({ names }) => !names[0]?.startsWith('.')).slice(0, 1),
+  );
+  // The loop also visits the rules that it adds.
+  for (const { needed } of reached) for (const rule of needed.flatMap(rulesOf)) reached.add(rule);
+  const recipes = Array.from(reached, ({ recipe }) => recipe).join('\n');
+  return expand(recipes.replace(/^\t\s*[-+@]*/gm, '').replace(/\$[({]MAKE[)}]/g, 'make'), text, 0).replaceAll(
+    '$$',
+    '$',
+  );
+}
+
+/** Returns the Makefile of a folder with its continued lines joined, or an empty string if there is none. */
+function readMakefile(folder: string): string {
+  const found = MAKEFILES.map((name) => readTextOrEmpty(resolve(folder, name))).find((text) => text !== '') ?? '';
+  return found.replace(/\\\r?\n/g, ' ');
 }
 
 /** Returns whether the prerequisites of a rule for any name can make the Makefile out of date. */

@@ -15,8 +15,6 @@ const Manifest = z.object({ scripts: z.record(z.string(), z.unknown()) });
 
 /** How many scripts may start each other, which also ends a cycle. */
 const DEPTH_MAX = 5;
-/** How many scripts `reachableCode` reads. */
-const SCRIPTS_MAX = 100;
 /** A larger file is a program, which is not read. */
 const SCRIPT_BYTES_MAX = 1024 * 1024;
 /** A command without operators, redirections or substitutions of commands. */
@@ -72,21 +70,6 @@ export function shapeOf(command: readonly string[], place: Place): ScriptShape {
   };
 }
 
-/** Returns the shell code of a command, and of the scripts that it calls or reads, as far as they are known. */
-export function reachableCode(command: readonly string[], place: Place): string {
-  const texts = new Set([codeOf(command, place) ?? '']);
-  // The loop also visits the texts that it adds.
-  for (const text of texts) {
-    for (const line of text.split(/[\n;&|()]+/)) {
-      const words = (line.match(WORD) ?? []).map((word) => word.replace(/['"]/g, ''));
-      const [program = '', ...args] = withoutLaunchers(words);
-      if (texts.size < SCRIPTS_MAX)
-        texts.add(codeOf([/^(?:\.|source)$/.test(program) ? 'sh' : program, ...args], place) ?? '');
-    }
-  }
-  return [...texts].join('\n');
-}
-
 /** Returns the scripts of the package in a folder. */
 export function scriptsOfPackage(folder: string): Readonly<Record<string, unknown>> {
   return Manifest.safeParse(parseJsonOrNull(readTextOrEmpty(resolve(folder, 'package.json')))).data?.scripts ?? {};
@@ -139,7 +122,12 @@ function codeOf([program = '', ...args]: readonly string[], { folder, env = {} }
   if (/^(?:p?npm|yarn)$/.test(name))
     return runsOtherCode({ folder, env }) ? null : codeOfPackageScript(name, args, folder);
   if (/^g?make$/.test(name)) return recipeOf(args, folder, Object.keys(env));
-  const isShell = /^(?:ba|da)?sh$/.test(name);
+  return shellScriptOf([program, ...args], folder);
+}
+
+/** Returns the text of the shell script that a command starts, or null if it starts none. */
+export function shellScriptOf([program = '', ...args]: readonly string[], folder: string): string | null {
+  const isShell = /^(?:ba|da)?sh$/.test(basename(program));
   // Package managers install programs as shell scripts too.
   if (!isShell && (!program.includes('/') || /node_modules\/\.bin\//.test(program))) return null;
   const path = resolve(folder, isShell ? (args[0] ?? '') : program);
@@ -184,7 +172,7 @@ function textOf(words: readonly string[]): string {
 }
 
 /** Also replaces the blanks within words, so that patterns can rely on those between them. */
-function withoutLaunchers(words: readonly string[]): readonly string[] {
+export function withoutLaunchers(words: readonly string[]): readonly string[] {
   const plain = words.map((word) => word.replace(/\s/g, '_'));
   const rest = `${plain.join(' ')} `.replace(LAUNCHERS, '').trim().split(' ');
   const launcher = plain.slice(0, -rest.length);

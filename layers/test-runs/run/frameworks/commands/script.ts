@@ -9,7 +9,8 @@ import { findLaunchers, findLaunchersOfProject } from './find-launchers.ts';
 import { findWorkspaces, outdatingBuilds } from '../rust/earlier-builds.ts';
 import { MAKEFILES } from './makefile.ts';
 import { mayObserveRuby, observingRuby } from './observe-ruby.ts';
-import { reachableCode, scriptsOfPackage, shapeOf } from './script-steps.ts';
+import { reachableCode } from './reachable-code.ts';
+import { scriptsOfPackage, shapeOf } from './script-steps.ts';
 import { textOfFiles, wholeCommand } from './whole-command.ts';
 
 const ENVIRONMENTS = ['venv', '.venv', 'env'];
@@ -24,7 +25,7 @@ export function scriptFramework(request: FrameworkRequest, detect: Script['detec
   const words = source.split(/[^\w.]/);
   const named = findLaunchers(command, folder);
   const { hasOtherSteps, lastStart } = shapeOf(command, request);
-  const code = reachableCode(command, request);
+  const code = reachableCode(command, folder);
   const text = `${source}\n${code}`;
   const whole = wholeCommand({ id, script: shellWords(command), source, code, folder }, null);
   const observesRuby = mayObserveRuby(folder, text);
