@@ -61,6 +61,8 @@ export interface Circumstances extends Pick<BatchSelection, 'repeats'> {
   readonly machine: string;
   /** The tasks of the batch if they shared a process, and otherwise null. */
   readonly neighbours: readonly Task[] | null;
+  /** Whether the process has ended before it had reported all tests of the task. */
+  readonly isCutShort: boolean;
 }
 
 const MIN_TOTAL_RETRIES = 100;
@@ -205,7 +207,7 @@ export class PoolQueue {
   complete(
     task: Task,
     runs: ReadonlyMap<TaskMember, RecordedRun>,
-    { batch, workerId, machine, neighbours, repeats }: Circumstances,
+    { batch, workerId, machine, neighbours, repeats, isCutShort }: Circumstances,
   ): void {
     const { passes, dropsUnneeded, retries } = this.#options;
     if (task.neighbours !== null && repeats === null && this.#excusesFailure(runs)) {
@@ -235,7 +237,7 @@ export class PoolQueue {
     if (dropsUnneeded && isFailing === (passes === 'all')) task.queued = 0;
     if (task.queued + task.batched > 0) return;
     if (!isFailing || passes === 'all' || task.retries >= retries || !this.#hasRetryLeft())
-      return this.#detachUnreached(task);
+      return this.#detachRest(task, isCutShort && hasFailed && !isFailing ? runs : new Map());
     this.#retriesLeft -= 1;
     task.retries += 1;
     task.batched += 1;
@@ -368,10 +370,17 @@ export class PoolQueue {
     if (later !== null) later.queued = 0;
   }
 
-  /** Makes a unit of its own from the tests that never ran, because an earlier test of their unit always crashed. */
-  #detachUnreached(task: Task): void {
-    const unreached = task.members.filter(({ runs }) => runs.length === 0);
-    const detached = this.#options.runsUnreached ? this.#detach(task, unreached) : null;
+  /**
+   * Makes a unit of its own from the tests that never ran, because an earlier test of their unit always crashed.
+   * @param excused the results of a run whose crash the quarantine excuses. The tests that have passed there run again
+   *   with the others, because a hook that follows the unit's tests may check them together.
+   */
+  #detachRest(task: Task, excused: ReadonlyMap<TaskMember, RecordedRun>): void {
+    const rest = task.members.filter((member) => {
+      const run = excused.get(member);
+      return member.runs.length === 0 || (run !== undefined && !hasFailure(run) && member.test.isStep !== true);
+    });
+    const detached = this.#options.runsUnreached ? this.#detach(task, rest) : null;
     // The batch of these tests then counts as a retry, so they do not find what the crash has left.
     if (detached !== null) detached.starts = task.starts;
   }

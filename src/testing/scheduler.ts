@@ -322,6 +322,7 @@ export class Scheduler {
         machine: worker.machine,
         neighbours,
         repeats,
+        isCutShort: task.members.some(({ test }) => !outcome.results.has(test.id)),
       });
     }
     const missing = tasks.filter((task) => found.get(task) === null);

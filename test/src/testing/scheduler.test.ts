@@ -119,6 +119,17 @@ it('restores the workspace for the tests of a unit that a crash has kept from ru
   expect(scheduler.next(worker, 1)).toMatchObject({ tests: [{ id: 'b' }], isRetry: true });
 });
 
+it.for([
+  { hanging: 'b', before: 'a', log: '0abc 0ac' },
+  { hanging: 'c', before: 'ab', log: '0abc 0ab' },
+])('runs the rest of a unit together after the quarantined test $hanging has hung', ({ hanging, before, log }) => {
+  const tests = testsOf('abc').map((test) => ({ ...test, unit: 'all' }));
+  const options = { tests, retries: 0, isQuarantined: ({ id }: { id: string }) => id === hanging };
+  const hung: BatchOutcome = { ...exited(before), end: 'timedOut', hasFailed: true, unfinished: { test: hanging } };
+  const run = play('', options, (ids, batch) => (batch === 0 ? hung : exited(ids)));
+  expect(run).toMatchObject({ log, conclusion: 'passed' });
+});
+
 describe('a test without a result of its own', () => {
   const failing = (ids: string, flag: 'isUncompleted' | 'needsSuite'): BatchOutcome => ({
     end: 'exited',
