@@ -18,6 +18,7 @@ const EXPORTS = /^\s*(?:export|\.EXPORT_ALL|(?:LD_\w+|PATH|SHELL) *[:?+]*=)|\$[(
  */
 const ACTS_WHEN_READ =
   /\$[({](?:shell|eval|file)\s|^[\w. ]+!=|\.EXTRA_PREREQS|\bBASH_ENV\b|^% *::.*\w|^\s*[-s]?include\s/m;
+const DEFAULT_OF_VARIABLE = /^(?:(?:export +)?\w+ *\?=|ifndef +\w+)/gm;
 /** The usual calls of the shell that only ask for something. */
 const QUESTION =
   /\$\(shell (?:pwd|date|uname|nproc|which|command -v|ls|cat|go (?:list|env)|git (?:describe|rev-parse|log))(?: [^()<>|;&`\n]*)?\)/g;
@@ -53,27 +54,37 @@ export function recipeOf(args: readonly string[], folder: string, variables: rea
   return exports + expand(recipe.replace(/^\t\s*@*/gm, ''), definitions, 0);
 }
 
-/** Returns the recipes that make may run for these arguments: those of their targets and of all prerequisites. */
+/**
+ * Returns the recipes that make may run for these arguments: those of their targets and of all prerequisites. The
+ * Makefile's defaults for variables precede them.
+ */
 export function reachableRecipes(args: readonly string[], folder: string): string {
   const text = readMakefile(folder);
-  const wordsOf = (code: string): readonly string[] => expand(code, text, 0).match(/\S+/g) ?? [];
+  const definitions = [text, ...args].join('\n');
+  const values = new Map<string, string>();
+  const expanded = (code: string): string =>
+    code.replace(/\$[({]\w+[)}]/g, (use) => values.getOrInsertComputed(use, () => expand(use, definitions, 0)));
+  const namesIn = (code: string): readonly string[] =>
+    expanded(code)
+      .split(/\s+/)
+      .filter((name) => name !== '' && name !== UNKNOWN);
   const rules = Array.from(text.matchAll(RULE), ([, names = '', needed = '', recipe = '']) => ({
-    names: wordsOf(names),
-    needed: wordsOf(needed),
+    names: namesIn(names),
+    needed,
     recipe,
   }));
   const rulesOf = (target: string): typeof rules => rules.filter(({ names }) => names.includes(target));
-  const asked = args.flatMap(rulesOf);
-  const reached = new Set(
-    asked.length > 0 ? asked : rules.filter(({ names }) => !names[0]?.startsWith('.')).slice(0, 1),
-  );
+  const targets = args.filter((word, at) => !/^-|=|^\d+$/.test(word) && !/^-[Cf]$/.test(args[at - 1] ?? ''));
+  const first = rules.filter(({ names }) => !names[0]?.startsWith('.')).slice(0, 1);
+  const reached = new Set(targets.length > 0 ? targets.flatMap(rulesOf) : first);
   // The loop also visits the rules that it adds.
-  for (const { needed } of reached) for (const rule of needed.flatMap(rulesOf)) reached.add(rule);
-  const recipes = Array.from(reached, ({ recipe }) => recipe).join('\n');
-  return expand(recipes.replace(/^\t\s*[-+@]*/gm, '').replace(/\$[({]MAKE[)}]/g, 'make'), text, 0).replaceAll(
-    '$$',
-    '$',
-  );
+  for (const { needed } of reached) for (const rule of namesIn(needed).flatMap(rulesOf)) reached.add(rule);
+  const recipes = Array.from(reached, ({ recipe }) => recipe)
+    .join('\n')
+    .replace(/^\t\s*[-+@]*/gm, '')
+    .replace(/\$[({]MAKE[)}]/g, 'make')
+    .replace(/\$[({]CURDIR[)}]/g, '.');
+  return [...(text.match(DEFAULT_OF_VARIABLE) ?? []), expanded(recipes).replaceAll('$$', '$')].join('\n');
 }
 
 /** Returns the Makefile of a folder with its continued lines joined, or an empty string if there is none. */

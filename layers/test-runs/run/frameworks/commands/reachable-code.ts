@@ -3,17 +3,20 @@
 
 import { globSync } from 'node:fs';
 import { basename, dirname, matchesGlob, resolve } from 'node:path';
+import { commandText } from '../common/invocation.ts';
 import { reachableRecipes } from './makefile.ts';
-import { scriptsOfPackage, shellScriptOf, withoutLaunchers } from './script-steps.ts';
+import { scriptsOfPackage, shellScriptOf, withoutLaunchers, WORD } from './script-steps.ts';
 
 /** How many scripts are read. */
-const SCRIPTS_MAX = 100;
-/** The keywords and wrappers before a program. */
+const SCRIPTS_MAX = 2000;
+/** The keywords, assignments and wrappers before a program. */
 const PREFIXES =
-  /^(?:(?:if|then|else|elif|do|while|until|[!{]|(?:time|nice|xvfb-run|timeout)(?: -\S+| [\d.]+[smh]?)*|(?:ba|da)?sh -\w*c) )*/;
-const RUNS_PACKAGE_SCRIPTS = /^(?:p?npm|yarn|run-[sp]|npm-run-all)$/;
-const NAMES_FOLDER = /^(?:cd|pushd|-C|-w|--(?:directory|prefix|dir|cwd|workspace))$/;
-const ALL_PACKAGES = /^(?:--?ws|--workspaces|workspaces?|-r|--recursive|-F|--filter)$/;
+  /^\s*(?:(?:if|then|else|elif|do|while|until|[!{]|\w+=[\w./-]*|(?:time|nice|xvfb-run|timeout)(?: -\S+| [\d.]+[smh]?)*) +|(?:ba|da)?sh -\w*c +['"]?)*/;
+/** The usual ways to name the folder in which a script begins, and the one in which it lies. */
+const CURRENT_FOLDER = /\$(?:PWD\b|\{PWD\}|\(pwd\))/g;
+const OWN_FOLDER = /\$\(dirname "?\$(?:0|\{?BASH_SOURCE(?:\[0\])?\}?)"?\)/g;
+const NAMES_FOLDER = /^(?:-C|-w|--(?:directory|prefix|dir|cwd|workspace))$/;
+const ALL_PACKAGES = /^(?:--?ws|--workspaces|workspaces|-r|--recursive)$/;
 
 /** Shell code, and the folder in which it begins. */
 interface Script {
@@ -23,7 +26,7 @@ interface Script {
 
 /** Returns the shell code of the scripts, recipes and scripts of packages that a command calls or reads. */
 export function reachableCode(command: readonly string[], folder: string): string {
-  const scripts = new Map<string, Script>([['', { code: command.join(' '), folder }]]);
+  const scripts = new Map<string, Script>([['', { code: commandText(command), folder }]]);
   // The loop also visits the scripts that it adds.
   for (const script of scripts.values()) {
     for (const called of scriptsCalledBy(script))
@@ -33,27 +36,39 @@ export function reachableCode(command: readonly string[], folder: string): strin
 }
 
 function* scriptsCalledBy({ code, folder: first }: Script): Iterable<Script> {
-  // Whether a `cd` still applies is not known, so each folder counts until the end.
-  const folders = new Set([first]);
-  for (const line of code.replace(/^\s*#.*|['"]|\\\r?\n/gm, '').split(/[\n;&|()]+/)) {
-    const words = `${line.trim().replace(/\s+/g, ' ')} `.replace(PREFIXES, '').trim().split(' ');
+  let latest = first;
+  for (const line of code
+    .replace(/^\s*#.*|\\\r?\n/gm, '')
+    .replace(CURRENT_FOLDER, '.')
+    .split(/[\n;&|()]+/)) {
+    const words = (line.replace(PREFIXES, '').match(WORD) ?? []).map((word) => word.replace(/['"]/g, ''));
+    const [program = '', ...args] = words.slice(-withoutLaunchers(words).length);
+    if (/^(?:cd|pushd)$/.test(program)) latest = resolve(latest, args[0] ?? '');
     const parts = words.flatMap((word) => word.split('='));
-    for (const named of parts.filter((_, at) => NAMES_FOLDER.test(parts[at - 1] ?? '')))
-      folders.add(resolve(first, named));
-    for (const folder of folders) yield* scriptsOfCommand(withoutLaunchers(words), folder);
+    const named = parts.find((_, at) => NAMES_FOLDER.test(parts[at - 1] ?? '')) ?? '';
+    // Whether a `cd` still applies is not known, so the first folder counts until the end.
+    for (const folder of new Set([first, latest])) yield* scriptsOfCommand(program, args, folder, named);
   }
 }
 
-function scriptsOfCommand([program = '', ...args]: readonly string[], folder: string): readonly Script[] {
+/** @param named the folder that an option names, which only make and package managers are known to change to */
+function scriptsOfCommand(program: string, args: readonly string[], folder: string, named: string): readonly Script[] {
   const name = basename(program);
-  if (/^g?make$/.test(name)) return [{ code: reachableRecipes(args, folder), folder }];
-  if (RUNS_PACKAGE_SCRIPTS.test(name)) {
-    const packages = args.some((word) => ALL_PACKAGES.test(word.replace(/=.*/, ''))) ? packagesBelow(folder) : [];
-    return [folder, ...packages].flatMap((one) => namedScripts(args, one));
+  const chosen = resolve(folder, named);
+  if (/^g?make$/.test(name)) return [{ code: reachableRecipes(args, chosen), folder: chosen }];
+  if (/^(?:run-[sp]|npm-run-all)$/.test(name))
+    return namedScripts(folder, (script) => args.some((pattern) => matchesGlob(script, pattern)));
+  if (/^(?:p?npm|yarn)$/.test(name)) {
+    const own = args.slice(0, args.includes('--') ? args.indexOf('--') : undefined);
+    const folders = [folder, chosen, ...(own.some((word) => ALL_PACKAGES.test(word)) ? packagesBelow(chosen) : [])];
+    const isNamed = (script: string): boolean => own.includes(script) || (script === 'test' && own.includes('t'));
+    return folders.flatMap((one) => namedScripts(one, isNamed));
   }
-  const operands = args.filter((word) => !word.startsWith('-'));
-  const code = shellScriptOf([/^(?:\.|source)$/.test(program) ? 'sh' : program, ...operands], folder);
-  return code === null ? [] : [{ code, folder }];
+  const operands = args.filter((word) => !/^-|^pipefail$/.test(word));
+  const command = [/^(?:\.|source)$/.test(program) ? 'sh' : program, ...operands];
+  const path = resolve(folder, (/^(?:ba|da)?sh$/.test(basename(command[0] ?? '')) ? operands[0] : program) ?? '');
+  const code = shellScriptOf(command, folder);
+  return code === null ? [] : [{ code: code.replace(OWN_FOLDER, () => dirname(path)), folder }];
 }
 
 function packagesBelow(folder: string): readonly string[] {
@@ -61,10 +76,8 @@ function packagesBelow(folder: string): readonly string[] {
   return manifests.map((path) => resolve(folder, dirname(path)));
 }
 
-/** Returns the scripts of a package that the arguments name, also by a pattern such as `test:*`, with their hooks. */
-function namedScripts(args: readonly string[], folder: string): readonly Script[] {
-  const patterns = args.map((word) => (word === 't' ? 'test' : word));
-  const isNamed = (name: string): boolean => patterns.some((pattern) => matchesGlob(name, pattern));
+/** Returns the named scripts of a package, and those that run before and after them. */
+function namedScripts(folder: string, isNamed: (script: string) => boolean): readonly Script[] {
   return Object.entries(scriptsOfPackage(folder)).flatMap(([name, code]) =>
     typeof code === 'string' && (isNamed(name) || isNamed(name.replace(/^(?:pre|post)/, ''))) ? [{ code, folder }] : [],
   );

@@ -19,7 +19,7 @@ const DEPTH_MAX = 5;
 const SCRIPT_BYTES_MAX = 1024 * 1024;
 /** A command without operators, redirections or substitutions of commands. */
 const SIMPLE_COMMAND = /^(?:[^;&|<>`()\n'"\\]|\\.|'[^']*'|"(?:[^"`\\$]|\\.|\$(?!\())*")*$/;
-const WORD = /(?:[^\s'"]|'[^']*'|"[^"]*")+/g;
+export const WORD = /(?:[^\s'"]|'[^']*'|"[^"]*")+/g;
 /** The words before a program that only choose its variables or its installation. */
 const LAUNCHERS =
   /^(?:(?:\w+=\S*|exec|env|cross-env|npx|(?:uv|poetry|pipenv|pdm) run(?: --\S+)*|(?:bundle|p?npm|yarn) exec) )*/;

@@ -9,6 +9,10 @@ const FILES = {
   'other.sh': '#!/bin/sh\necho OTHER',
   'guarded.sh': '#!/bin/sh\n# ./other.sh\nshellcheck ./other.sh\nif timeout -k 5 10m npm test; then :; fi',
   'elsewhere.sh': '#!/bin/sh\ncd "web"\nA=1 npm run check',
+  'quoted.sh': '#!/bin/sh\nCI=1 timeout 60 env OPTIONS="-x -q" "$PWD/found.sh"',
+  'tools/beside.sh': '#!/bin/sh\nsource "$(dirname "$0")/settings"',
+  'tools/settings': 'echo FOUND',
+  'web/Makefile': 'export FOUND ?= 1\nall:\n\ttrue\n',
   Makefile: `RUN = ./found.sh
 .PHONY: all
 all: lint unit
@@ -18,6 +22,8 @@ unit:
 \t@$(RUN)
 again:
 \t$(MAKE) unit
+run:
+\t$(S)
 serve:
 \t./other.sh
 `,
@@ -25,20 +31,30 @@ serve:
   'web/package.json': scripts({ precheck: 'echo FOUND', check: 'true', start: 'echo OTHER' }),
 };
 
-test.for([
+const COMMANDS = [
   'make',
   'make -j2 all',
   'make again',
   './guarded.sh',
   './elsewhere.sh',
-  "sh -c 'npm t && echo done'",
   'npm run check --workspaces',
   'npm --prefix=web run check',
   'uv run ./found.sh',
-  'bash -ex found.sh',
-])('`%s` reaches the scripts that it runs, and no others', async (command) => {
+  'bash -euo pipefail found.sh',
+  'make run S=./found.sh',
+  'make -C web',
+  'npm test -- start',
+  './quoted.sh',
+  'tools/beside.sh',
+];
+
+test.for([
+  ...COMMANDS.map((text) => ({ command: text.split(' ') })),
+  { command: ['sh', '-c', 'npm t && echo done'] },
+  { command: ['sh', '-c', 'npm test'] },
+])('$command reaches the scripts that it runs, and no others', async ({ command }) => {
   const { path } = await projectFolder(FILES);
-  const code = reachableCode(command.split(' '), path);
+  const code = reachableCode(command, path);
   expect(code).toContain('FOUND');
   expect(code).not.toContain('OTHER');
 });
