@@ -59,7 +59,7 @@ export function recipeOf(args: readonly string[], folder: string, variables: rea
  * Makefile's defaults for variables precede them.
  */
 export function reachableRecipes(args: readonly string[], folder: string): string {
-  const text = readMakefile(folder);
+  const text = readMakefile(folder, args.includes('-f') ? [args[args.indexOf('-f') + 1] ?? ''] : MAKEFILES);
   const definitions = [text, ...args].join('\n');
   const values = new Map<string, string>();
   const expanded = (code: string): string =>
@@ -68,15 +68,20 @@ export function reachableRecipes(args: readonly string[], folder: string): strin
     expanded(code)
       .split(/\s+/)
       .filter((name) => name !== '' && name !== UNKNOWN);
-  const rules = Array.from(text.matchAll(RULE), ([, names = '', needed = '', recipe = '']) => ({
-    names: namesIn(names),
-    needed,
-    recipe,
-  }));
-  const rulesOf = (target: string): typeof rules => rules.filter(({ names }) => names.includes(target));
+  const rules = Array.from(text.matchAll(RULE), ([, names = '', rest = '', recipe = '']) => {
+    const [needed = '', ...inline] = rest.split(';');
+    return { names: namesIn(names), needed, recipe: `\t${inline.join(';')}\n${recipe}` };
+  });
+  const rulesOf = (target: string): typeof rules => {
+    const explicit = rules.filter(({ names }) => names.includes(target));
+    return explicit.length > 0
+      ? explicit
+      : rules.filter(({ names }) => names.some((name) => fitsPattern(target, name)));
+  };
   const targets = args.filter((word, at) => !/^-|=|^\d+$/.test(word) && !/^-[Cf]$/.test(args[at - 1] ?? ''));
-  const first = rules.filter(({ names }) => !names[0]?.startsWith('.')).slice(0, 1);
-  const reached = new Set(targets.length > 0 ? targets.flatMap(rulesOf) : first);
+  const first = rules.find(({ names }) => !names[0]?.startsWith('.'))?.names[0];
+  const goal = /^\.DEFAULT_GOAL *[:?]*= *(\S+)/m.exec(text)?.[1] ?? first ?? '';
+  const reached = new Set((targets.length > 0 ? targets : [goal]).flatMap(rulesOf));
   // The loop also visits the rules that it adds.
   for (const { needed } of reached) for (const rule of namesIn(needed).flatMap(rulesOf)) reached.add(rule);
   const recipes = Array.from(reached, ({ recipe }) => recipe)
@@ -87,9 +92,14 @@ export function reachableRecipes(args: readonly string[], folder: string): strin
   return [...(text.match(DEFAULT_OF_VARIABLE) ?? []), expanded(recipes).replaceAll('$$', '$')].join('\n');
 }
 
+function fitsPattern(target: string, pattern: string): boolean {
+  const [start = '', end] = pattern.split('%');
+  return end !== undefined && target.startsWith(start) && target.slice(start.length + 1).endsWith(end);
+}
+
 /** Returns the Makefile of a folder with its continued lines joined, or an empty string if there is none. */
-function readMakefile(folder: string): string {
-  const found = MAKEFILES.map((name) => readTextOrEmpty(resolve(folder, name))).find((text) => text !== '') ?? '';
+function readMakefile(folder: string, names: readonly string[] = MAKEFILES): string {
+  const found = names.map((name) => readTextOrEmpty(resolve(folder, name))).find((text) => text !== '') ?? '';
   return found.replace(/\\\r?\n/g, ' ');
 }
 

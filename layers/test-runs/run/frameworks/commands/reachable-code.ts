@@ -11,7 +11,7 @@ import { scriptsOfPackage, shellScriptOf, withoutLaunchers, WORD } from './scrip
 const SCRIPTS_MAX = 2000;
 /** The keywords, assignments and wrappers before a program. */
 const PREFIXES =
-  /^\s*(?:(?:if|then|else|elif|do|while|until|[!{]|\w+=[\w./-]*|(?:time|nice|xvfb-run|timeout)(?: -\S+| [\d.]+[smh]?)*) +|(?:ba|da)?sh -\w*c +['"]?)*/;
+  /^\s*(?:(?:if|then|else|elif|do|while|until|[!{]|\w+=[\w./-]*|(?:time|nice|xvfb-run|timeout)(?: -s \w+| -\S+| [\d.]+[smh]?)*) +|(?:ba|da)?sh -\w*c +['"]?)*/;
 /** The usual ways to name the folder in which a script begins, and the one in which it lies. */
 const CURRENT_FOLDER = /\$(?:PWD\b|\{PWD\}|\(pwd\))/g;
 const OWN_FOLDER = /\$\(dirname "?\$(?:0|\{?BASH_SOURCE(?:\[0\])?\}?)"?\)/g;
@@ -36,12 +36,15 @@ export function reachableCode(command: readonly string[], folder: string): strin
 }
 
 function* scriptsCalledBy({ code, folder: first }: Script): Iterable<Script> {
+  const functions = new Set(code.match(/^[\w-]+(?= *\(\))|(?<=^function )[\w-]+/gm));
   let latest = first;
   for (const line of code
     .replace(/^\s*#.*|\\\r?\n/gm, '')
     .replace(CURRENT_FOLDER, '.')
     .split(/[\n;&|()]+/)) {
     const words = (line.replace(PREFIXES, '').match(WORD) ?? []).map((word) => word.replace(/['"]/g, ''));
+    // A function of the script may run its arguments.
+    if (functions.has(words[0] ?? '')) words.shift();
     const [program = '', ...args] = words.slice(-withoutLaunchers(words).length);
     if (/^(?:cd|pushd)$/.test(program)) latest = resolve(latest, args[0] ?? '');
     const parts = words.flatMap((word) => word.split('='));

@@ -11,6 +11,8 @@ const FILES = {
   'elsewhere.sh': '#!/bin/sh\ncd "web"\nA=1 npm run check',
   'quoted.sh': '#!/bin/sh\nCI=1 timeout 60 env OPTIONS="-x -q" "$PWD/found.sh"',
   'tools/beside.sh': '#!/bin/sh\nsource "$(dirname "$0")/settings"',
+  'wrapped.sh': '#!/bin/sh\nrun() { "$@"; }\nrun ./found.sh',
+  'ci.mk': '.DEFAULT_GOAL := test\nserve:\n\t./other.sh\ntest:\n\t./found.sh\n',
   'tools/settings': 'echo FOUND',
   'web/Makefile': 'export FOUND ?= 1\nall:\n\ttrue\n',
   Makefile: `RUN = ./found.sh
@@ -24,6 +26,9 @@ again:
 \t$(MAKE) unit
 run:
 \t$(S)
+inline: ; ./found.sh
+test-%:
+\t./found.sh
 serve:
 \t./other.sh
 `,
@@ -43,6 +48,11 @@ const COMMANDS = [
   'bash -euo pipefail found.sh',
   'make run S=./found.sh',
   'make -C web',
+  'make inline',
+  'make test-unit',
+  'make -f ci.mk',
+  './wrapped.sh',
+  'timeout -s KILL 60 ./found.sh',
   'npm test -- start',
   './quoted.sh',
   'tools/beside.sh',
