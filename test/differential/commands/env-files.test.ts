@@ -20,6 +20,27 @@ describe('NODE_OPTIONS in an environment file', () => {
   );
 });
 
+test.for(['3>&1', '3>>log', '9>>log'])('Node keeps the descriptor of `%s`', async (redirection) => {
+  const files = {
+    '.env': 'NODE_OPTIONS=--throw-deprecation',
+    'write.js': `require('node:fs').writeSync(${redirection[0]}, 'written');`,
+    run: `node --env-file=.env write.js ${redirection}`,
+  };
+  const run = await runScript(files, 'sh run', ['--retries', '0']);
+  expect(run.code, run.printed).toBe(0);
+});
+
+test('a filter applies although a step gives NODE_OPTIONS a default', async () => {
+  const files = {
+    run: 'export NODE_OPTIONS=${NODE_OPTIONS:---no-warnings}\nnode --test',
+    'a.test.js': "require('node:test')('a', () => {});",
+    'b.test.js': "require('node:test')('b', () => missing());",
+  };
+  const run = await runScript(files, 'sh run', ['--filter', 'a.test.js']);
+  expect(run.cases, run.printed).toEqual(['a.test.js#a passed']);
+  expect(run.printed).toContain('default for NODE_OPTIONS does not apply');
+});
+
 test('an environment file with other variables does not keep tests from being divided', async () => {
   const source = `require('node:test')('has it', () => require('node:assert')(process.env.MODE));`;
   const run = await runScript(

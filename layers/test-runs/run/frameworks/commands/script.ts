@@ -19,7 +19,7 @@ const ONLY_FAILURES = /\bjest\b[^;&|\n]* -f\b|--only-?failures\b/i;
 
 /** Returns the framework for a command that runs unchanged, while the frameworks that it starts are divided. */
 export function scriptFramework(request: FrameworkRequest, detect: Script['detect']): Framework {
-  const { command, folder } = request;
+  const { command, folder, needsList } = request;
   const id = commandText(command);
   const source = [id, ...sourcesOf(request)].join('\n');
   const words = source.split(/[^\w.]/);
@@ -27,7 +27,7 @@ export function scriptFramework(request: FrameworkRequest, detect: Script['detec
   const { hasOtherSteps, lastStart } = shapeOf(command, request);
   const code = reachableCode(command, folder);
   const text = `${source}\n${code}`;
-  const whole = wholeCommand({ id, script: shellWords(command), source, code, folder }, null);
+  const whole = wholeCommand({ id, script: shellWords(command), source, code, folder, needsList }, null);
   const observesRuby = mayObserveRuby(folder, text);
   const workspaces = findWorkspaces(folder);
   const mayUseCargo = /\bcargo\b/i.test(text) || workspaces.length > 0;

@@ -28,8 +28,7 @@ export const defaultOf = (name: string): RegExp =>
   new RegExp(
     String.raw`${name}\s*\?=|\{${name}:?[-=?][^}]|((-z|! -[nv]) +"?\$?\{?|ifndef +)${name}\b|${name}\}?" *\]+ *\|\|`,
   );
-const DEFAULT_PYTHONPATH = defaultOf('PYTHONPATH');
-const DEFAULT_OPTIONS = defaultOf('NODE_OPTIONS');
+const OBSERVER_VARIABLES = ['NODE_OPTIONS', 'PYTHONPATH'];
 const FAILS_ON_FLAKY = /--fail-on-flaky-tests|failOnFlakyTests(?!:\s*false)/;
 const PLAYWRIGHT_FILES = ['ts', 'js', 'mts', 'mjs', 'cts', 'cjs'].map((ending) => `playwright.config.${ending}`);
 
@@ -44,11 +43,17 @@ export interface WholeCommand {
   readonly code?: string;
   /** The folder of the command on this machine. */
   readonly folder: string;
+  /** Whether a filter or a quarantine needs the observers, even if they hide a default of the command. */
+  readonly needsList?: boolean | undefined;
 }
 
 /** Returns the notice that explains why a command is not divided. */
 export function notDividedNotice(id: string, reason: string): string {
   return `\`${id}\` runs as one test on one worker, because ${reason}`;
+}
+
+function hiddenDefaultNotice(name: string): string {
+  return `with a filter or a quarantine, the script's default for ${name} does not apply; if it matters, set it with --env`;
 }
 
 /**
@@ -57,11 +62,15 @@ export function notDividedNotice(id: string, reason: string): string {
  */
 export function wholeCommand(command: WholeCommand, reason: string | null, observer?: Observer): Framework {
   const test = testOfCommand(command.id);
+  const text = `${command.source}\n${command.code ?? ''}`;
+  const withDefault = OBSERVER_VARIABLES.filter((name) => defaultOf(name).test(text));
+  const hidden = command.needsList === true ? withDefault : [];
+  const unobserved = command.needsList === true ? [] : withDefault;
   return {
     name: 'command',
     startupMs: 20,
     isOneTest: true,
-    notices: reason === null ? [] : [notDividedNotice(command.id, reason)],
+    notices: [...(reason === null ? [] : [notDividedNotice(command.id, reason)]), ...hidden.map(hiddenDefaultNotice)],
     ...(ASKS_FOR_UPDATE.test(command.source) && { updatesFiles: true }),
     list: { script: ':' },
     readList: async () => [test],
@@ -70,9 +79,8 @@ export function wholeCommand(command: WholeCommand, reason: string | null, obser
       return FAILS_ON_FLAKY.test(command.source + textOfFiles(command.folder, files)) ? { forbidsRetries: true } : {};
     },
     run() {
-      const text = `${command.source}\n${command.code ?? ''}`;
-      const step = runWhole(command.script, DEFAULT_PYTHONPATH.test(text) ? undefined : observePython(command.id));
-      if (DEFAULT_OPTIONS.test(text)) return step;
+      const step = runWhole(command.script, unobserved.includes('PYTHONPATH') ? undefined : observePython(command.id));
+      if (unobserved.includes('NODE_OPTIONS')) return step;
       const { script, files } = observeJavaScript(command.id);
       return { ...step, script: `${script}\n${step.script}`, files: { ...step.files, ...files } };
     },

@@ -2,13 +2,16 @@
 // set, so the option that loads our plugins would hide the file's value.
 
 const { ChildProcess } = require('node:child_process');
-const { readFileSync, statSync } = require('node:fs');
+const { fstatSync, readFileSync, statSync } = require('node:fs');
+const { isatty } = require('node:tty');
 const util = require('node:util');
 
 const { env, execArgv } = process;
 const LOADER = /\/node_modules\/(dotenv[\w-]*|env-cmd)\//;
 const DOTENVX = '/node_modules/@dotenvx/dotenvx/';
 const FILE_FLAG = /^--env-file(?:-if-exists)?(?:=(.*))?$/s;
+/** Node closes the inherited descriptors below this number when it starts another program. */
+const CLOSED_DESCRIPTORS = 32;
 const PREFIX = 'NODE_OPTIONS=';
 
 /** Returns the NODE_OPTIONS of the last file of `node --env-file` that has the variable. */
@@ -22,6 +25,25 @@ function optionsOfFiles() {
     .filter((path) => statSync(path, { throwIfNoEntry: false })?.isFile())
     .map((path) => util.parseEnv?.(readFileSync(path, 'utf8')).NODE_OPTIONS)
     .findLast((options) => options !== undefined);
+}
+
+/** @type {(descriptor: number) => import('node:fs').Stats | null} */
+function statOrNull(descriptor) {
+  try {
+    return fstatSync(descriptor);
+  } catch {
+    // The descriptor is not open.
+    return null;
+  }
+}
+
+/** Returns whether this process has got more than its standard streams. Of its own pipes, Node has both ends. */
+function hasFurtherDescriptors() {
+  const all = Array.from({ length: CLOSED_DESCRIPTORS }, (_, descriptor) => statOrNull(descriptor));
+  const isOwnPipe = ({ ino }) =>
+    all.filter((one) => one?.ino === ino).length === 2 && all.findIndex((one) => one?.ino === ino) > 2;
+  const isForeign = (stats) => stats.isFile() || stats.isSocket() || (stats.isFIFO() && !isOwnPipe(stats));
+  return all.some((stats, descriptor) => descriptor > 2 && stats !== null && (isForeign(stats) || isatty(descriptor)));
 }
 
 /**
@@ -46,10 +68,11 @@ function hideFromLoader(option) {
  */
 exports.applyEnvFiles = (main, option) => {
   if (env.NODE_OPTIONS?.trim() !== option.trim()) return;
-  // A new start would lose the channel to a parent, and the permission model forbids it.
-  const options = process.channel || process.permission ? undefined : optionsOfFiles()?.trim();
+  const options = process.permission ? undefined : optionsOfFiles()?.trim();
   const words = [process.argv0, ...execArgv, '--', ...process.argv.slice(1)];
-  if (options) process.execve?.(process.execPath, words, { ...env, NODE_OPTIONS: options + option });
+  // A new start would lose further descriptors, such as the channel to a parent. The permission model forbids it.
+  if (options && !hasFurtherDescriptors())
+    process.execve?.(process.execPath, words, { ...env, NODE_OPTIONS: options + option });
   else if (LOADER.test(main)) hideFromLoader(option);
   // dotenvx loads the file in a native program. In a script, the shim of `node` then restores the option.
   else if (main.includes(DOTENVX) && env.QUORATE_TEST_STARTS) delete env.NODE_OPTIONS;
