@@ -30,6 +30,19 @@ test.for(['3>&1', '3>>log', '9>>log'])('Node keeps the descriptor of `%s`', asyn
   expect(run.code, run.printed).toBe(0);
 });
 
+test("the options in Node's configuration file apply in a script", async () => {
+  const source = `require('node:test')('is strict', () => require('node:assert')(process.throwDeprecation));`;
+  const files = {
+    ...packageWith('node --experimental-config-file=node.config.json --test'),
+    'node.config.json': JSON.stringify({ nodeOptions: { 'throw-deprecation': true } }),
+    'a.test.js': source,
+    'b.test.js': source,
+  };
+  const run = await runScript(files, 'npm test', ['--retries', '0']);
+  expect(run.code, run.printed).toBe(0);
+  expect(run.printed).toContain('2 passed');
+});
+
 test('a filter applies although a step gives NODE_OPTIONS a default', async () => {
   const files = {
     run: 'export NODE_OPTIONS=${NODE_OPTIONS:---no-warnings}\nnode --test',

@@ -24,6 +24,12 @@ restore_hooks() {
   esac
 }
 
+remove_hook_of_node() {
+  _option="--require \"$QUORATE_TEST_IN/node_modules/preload.cjs\""
+  case $NODE_OPTIONS in *"$_option"*) NODE_OPTIONS=${NODE_OPTIONS%%"$_option"*}${NODE_OPTIONS#*"$_option"} ;; esac
+  case $NODE_OPTIONS in *[!' ']*) ;; *) unset NODE_OPTIONS ;; esac
+}
+
 # Prints as quoted words the variables that dash drops: exported functions, and those with names like `INPUT_DRY-RUN`.
 print_dropped_variables() {
   select_dropped_variables | /bin/sed -z "s/'/'\\\\''/g; s/^/'/; s/\$/' /" | /usr/bin/tr -d '\0'
@@ -84,10 +90,11 @@ if [ -n "$QUORATE_TEST_STARTS" ]; then
       esac
       ;;
     # Node could not read the hook.
-    node*' --permission '* | node*' --experimental-permission '*)
-      _option="--require \"$QUORATE_TEST_IN/node_modules/preload.cjs\""
-      case $NODE_OPTIONS in *"$_option"*) NODE_OPTIONS=${NODE_OPTIONS%%"$_option"*}${NODE_OPTIONS#*"$_option"} ;; esac
-      ;;
+    node*' --permission '* | node*' --experimental-permission '*) remove_hook_of_node ;;
+    # An installed program may be a framework.
+    node*node_modules/*) restore_hooks ;;
+    # Node ignores the options in its configuration file if the variable is set.
+    node*' --experimental-'*config-file*) remove_hook_of_node ;;
     *) restore_hooks ;;
   esac
 fi
