@@ -381,8 +381,11 @@ export class PoolQueue {
       return member.runs.length === 0 || (run !== undefined && !hasFailure(run) && member.test.isStep !== true);
     });
     const detached = this.#options.runsUnreached ? this.#detach(task, rest) : null;
+    if (detached === null) return;
     // The batch of these tests then counts as a retry, so they do not find what the crash has left.
-    if (detached !== null) detached.starts = task.starts;
+    detached.starts = task.starts;
+    // A pass in a process that did not reach its end must not excuse a failure or a loss of the further run.
+    for (const { runs } of detached.members) if (!runs.some(hasFailure)) runs.length = 0;
   }
 
   /**

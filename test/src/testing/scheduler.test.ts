@@ -128,6 +128,8 @@ it.for([
   const hung: BatchOutcome = { ...exited(before), end: 'timedOut', hasFailed: true, unfinished: { test: hanging } };
   const run = play('', options, (ids, batch) => (batch === 0 ? hung : exited(ids)));
   expect(run).toMatchObject({ log, conclusion: 'passed' });
+  const failing = play('', options, (ids, batch) => (batch === 0 ? hung : exited(ids, 'a')));
+  expect(failing).toMatchObject({ log, conclusion: 'failed' });
 });
 
 describe('a test without a result of its own', () => {

@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { readTextOrEmpty } from '../../../../../node/platform/fs/files.ts';
 
@@ -74,14 +74,16 @@ export function reachableRecipes(args: readonly string[], folder: string): strin
   });
   const rulesOf = (target: string): typeof rules => {
     const explicit = rules.filter(({ names }) => names.includes(target));
-    return explicit.length > 0
-      ? explicit
-      : rules.filter(({ names }) => names.some((name) => fitsPattern(target, name)));
+    if (explicit.some(({ recipe }) => recipe.trim() !== '')) return explicit;
+    return [...explicit, ...rules.filter(({ names }) => names.some((name) => fitsPattern(target, name)))];
   };
-  const targets = args.filter((word, at) => !/^-|=|^\d+$/.test(word) && !/^-[Cf]$/.test(args[at - 1] ?? ''));
-  const first = rules.find(({ names }) => !names[0]?.startsWith('.'))?.names[0];
-  const goal = /^\.DEFAULT_GOAL *[:?]*= *(\S+)/m.exec(text)?.[1] ?? first ?? '';
-  const reached = new Set((targets.length > 0 ? targets : [goal]).flatMap(rulesOf));
+  const isTarget = (word: string, at: number): boolean =>
+    /^[a-z_][\w./:-]*$/i.test(word) && !/^(?:-[Cf]|\d?>>?)$/.test(args[at - 1] ?? '');
+  const targets = args.filter(isTarget);
+  const goal = /^\.DEFAULT_GOAL *[:?]*= *(\S+)/m.exec(text)?.[1];
+  const first = rules.filter(({ names }) => !names[0]?.startsWith('.')).slice(0, 1);
+  const byDefault = goal === undefined ? first : rulesOf(goal);
+  const reached = new Set(targets.length > 0 ? targets.flatMap(rulesOf) : byDefault);
   // The loop also visits the rules that it adds.
   for (const { needed } of reached) for (const rule of namesIn(needed).flatMap(rulesOf)) reached.add(rule);
   const recipes = Array.from(reached, ({ recipe }) => recipe)
@@ -99,7 +101,11 @@ function fitsPattern(target: string, pattern: string): boolean {
 
 /** Returns the Makefile of a folder with its continued lines joined, or an empty string if there is none. */
 function readMakefile(folder: string, names: readonly string[] = MAKEFILES): string {
-  const found = names.map((name) => readTextOrEmpty(resolve(folder, name))).find((text) => text !== '') ?? '';
+  // Reading a device such as /dev/stdin could block.
+  const paths = names
+    .map((name) => resolve(folder, name))
+    .filter((path) => !path.startsWith('/dev/') && existsSync(path) && statSync(path).isFile());
+  const found = paths.map((path) => readTextOrEmpty(path)).find((text) => text !== '') ?? '';
   return found.replace(/\\\r?\n/g, ' ');
 }
 

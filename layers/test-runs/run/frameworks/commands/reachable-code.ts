@@ -1,7 +1,7 @@
 // Finds the shell code that a command may run. Unlike script-steps.ts, which must be sure of every step, this follows
 // each call that it recognizes, under any condition, and skips the others.
 
-import { globSync } from 'node:fs';
+import { existsSync, globSync } from 'node:fs';
 import { basename, dirname, matchesGlob, resolve } from 'node:path';
 import { commandText } from '../common/invocation.ts';
 import { reachableRecipes } from './makefile.ts';
@@ -15,7 +15,8 @@ const PREFIXES =
 /** The usual ways to name the folder in which a script begins, and the one in which it lies. */
 const CURRENT_FOLDER = /\$(?:PWD\b|\{PWD\}|\(pwd\))/g;
 const OWN_FOLDER = /\$\(dirname "?\$(?:0|\{?BASH_SOURCE(?:\[0\])?\}?)"?\)/g;
-const NAMES_FOLDER = /^(?:-C|-w|--(?:directory|prefix|dir|cwd|workspace))$/;
+const NAMES_FOLDER = /^(?:-C|--(?:directory|prefix|dir|cwd|workspace))$/;
+const RUNS_SCRIPTS = /^(?:g?make|p?npm|yarn)$/;
 const ALL_PACKAGES = /^(?:--?ws|--workspaces|workspaces|-r|--recursive)$/;
 
 /** Shell code, and the folder in which it begins. */
@@ -44,11 +45,14 @@ function* scriptsCalledBy({ code, folder: first }: Script): Iterable<Script> {
     .split(/[\n;&|()]+/)) {
     const words = (line.replace(PREFIXES, '').match(WORD) ?? []).map((word) => word.replace(/['"]/g, ''));
     // A function of the script may run its arguments.
-    if (functions.has(words[0] ?? '')) words.shift();
+    if (functions.has(words[0] ?? '') && !RUNS_SCRIPTS.test(words[0] ?? '')) words.shift();
     const [program = '', ...args] = words.slice(-withoutLaunchers(words).length);
-    if (/^(?:cd|pushd)$/.test(program)) latest = resolve(latest, args[0] ?? '');
+    if (/^(?:cd|pushd)$/.test(program))
+      latest = [latest, first].map((one) => resolve(one, args[0] ?? '')).find((one) => existsSync(one)) ?? first;
     const parts = words.flatMap((word) => word.split('='));
-    const named = parts.find((_, at) => NAMES_FOLDER.test(parts[at - 1] ?? '')) ?? '';
+    const namesFolder = (option: string): boolean =>
+      NAMES_FOLDER.test(option) || (program === 'npm' && option === '-w');
+    const named = parts.find((_, at) => namesFolder(parts[at - 1] ?? '')) ?? '';
     // Whether a `cd` still applies is not known, so the first folder counts until the end.
     for (const folder of new Set([first, latest])) yield* scriptsOfCommand(program, args, folder, named);
   }

@@ -13,6 +13,7 @@ const FILES = {
   'tools/beside.sh': '#!/bin/sh\nsource "$(dirname "$0")/settings"',
   'wrapped.sh': '#!/bin/sh\nrun() { "$@"; }\nrun ./found.sh',
   'ci.mk': '.DEFAULT_GOAL := test\nserve:\n\t./other.sh\ntest:\n\t./found.sh\n',
+  'two-folders.sh': '#!/bin/sh\nmake -f /dev/stdin\n(cd tools && true)\n(cd web && npm run check)',
   'tools/settings': 'echo FOUND',
   'web/Makefile': 'export FOUND ?= 1\nall:\n\ttrue\n',
   Makefile: `RUN = ./found.sh
@@ -52,6 +53,9 @@ const COMMANDS = [
   'make test-unit',
   'make -f ci.mk',
   './wrapped.sh',
+  './two-folders.sh',
+  'make -w unit',
+  'make > log',
   'timeout -s KILL 60 ./found.sh',
   'npm test -- start',
   './quoted.sh',
