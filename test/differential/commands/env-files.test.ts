@@ -43,6 +43,17 @@ test("the options in Node's configuration file apply in a script", async () => {
   expect(run.printed).toContain('2 passed');
 });
 
+test('a filter applies behind a program that Node starts with a configuration file', async () => {
+  const files = {
+    ...packageWith('node --experimental-config-file=node.config.json --run unit', { unit: 'node --test' }),
+    'node.config.json': '{}',
+    'a.test.js': "require('node:test')('a', () => {});",
+    'b.test.js': "require('node:test')('b', () => missing());",
+  };
+  const run = await runScript(files, 'npm test', ['--filter', 'a.test.js']);
+  expect(run.cases, run.printed).toEqual(['a.test.js#a passed']);
+});
+
 test('a filter applies although a step gives NODE_OPTIONS a default', async () => {
   const files = {
     run: 'export NODE_OPTIONS=${NODE_OPTIONS:---no-warnings}\nnode --test',

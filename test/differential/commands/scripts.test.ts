@@ -275,6 +275,16 @@ require('node:test')('a', () => require('node:assert')(had));`;
     // The last run is for the sake of later steps.
     expect(run.log).toEqual(['fresh', 'fresh', 'fresh', 'fresh']);
   });
+
+  test('a retry beside a server does not count if it finds the expected result that the test has written', async () => {
+    const body = `const fs = require('node:fs'), had = fs.existsSync('expected/page.txt');
+fs.mkdirSync('expected', { recursive: true }); fs.writeFileSync('expected/page.txt', '');
+require('node:test')('a', () => require('node:assert')(had));`;
+    const script = 'sleep 600 & server=$!; node --test; code=$?; kill $server; exit $code';
+    const run = await runUnasked({ 'a.test.js': body, run: script }, 'sh run');
+    expect(run.printed).toContain('expected/page.txt');
+    expect(run.code).toBe(1);
+  });
 });
 
 describe('without a number of workers', () => {

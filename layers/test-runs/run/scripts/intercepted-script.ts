@@ -20,7 +20,7 @@ import {
 import { readStarts, type FrameworkStart } from './start.ts';
 
 /** Matches the usual names of files that a test writes if they are missing, and compares with afterwards. */
-const SNAPSHOT = /snapshot|\.snap$|golden|baseline|approved|cassette|testdata/i;
+const SNAPSHOT = /snapshot|\.snap$|golden|baseline|approved|cassette|testdata|(?:^|\/)(?:expected|__screenshots__)\//i;
 
 /** The files from which pytest learns which tests to repeat. Without them, it runs all. */
 export const LAST_FAILED = /\.pytest_cache\/v\/cache\/(?:lastfailed|stepwise)$/;

@@ -91,10 +91,10 @@ if [ -n "$QUORATE_TEST_STARTS" ]; then
       ;;
     # Node could not read the hook.
     node*' --permission '* | node*' --experimental-permission '*) remove_hook_of_node ;;
-    # An installed program may be a framework.
-    node*' node_modules/'[.a-z@]* | node*/node_modules/[.a-z@]*) restore_hooks ;;
-    # Node ignores the options in its configuration file if the variable is set.
-    node*' --experimental-config-file'* | node*' --experimental-default-config-file '*) remove_hook_of_node ;;
+    # Node ignores the options in its configuration file if the variable is set. With that file, its tests run whole.
+    node*' --experimental-config-file'* | node*' --experimental-default-config-file '*)
+      case " $* " in *' --test '*) remove_hook_of_node ;; *) restore_hooks ;; esac
+      ;;
     *) restore_hooks ;;
   esac
 fi
