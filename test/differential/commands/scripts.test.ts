@@ -277,13 +277,15 @@ require('node:test')('a', () => require('node:assert')(had));`;
   });
 
   test('a retry beside a server does not count if it finds the expected result that the test has written', async () => {
-    const body = `const fs = require('node:fs'), had = fs.existsSync('expected/page.txt');
-fs.mkdirSync('expected', { recursive: true }); fs.writeFileSync('expected/page.txt', '');
+    const body = `const fs = require('node:fs'), had = fs.existsSync('test_page/home.yml');
+fs.mkdirSync('test_page', { recursive: true }); fs.writeFileSync('test_page/home.yml', '');
 require('node:test')('a', () => require('node:assert')(had));`;
     const script = 'sleep 600 & server=$!; node --test; code=$?; kill $server; exit $code';
     const run = await runUnasked({ 'a.test.js': body, run: script }, 'sh run');
-    expect(run.printed).toContain('expected/page.txt');
+    expect(run.printed).toContain('test_page/home.yml');
     expect(run.code).toBe(1);
+    const withCache = await runUnasked({ 'a.test.js': body.replaceAll('test_page', 'tmp'), run: script }, 'sh run');
+    expect(withCache.code, withCache.printed).toBe(0);
   });
 });
 

@@ -20,7 +20,12 @@ import {
 import { readStarts, type FrameworkStart } from './start.ts';
 
 /** Matches the usual names of files that a test writes if they are missing, and compares with afterwards. */
-const SNAPSHOT = /snapshot|\.snap$|golden|baseline|approved|cassette|testdata|(?:^|\/)(?:expected|__screenshots__)\//i;
+const SNAPSHOT = /snapshot|\.snap$|golden|baseline|approved|cassette|testdata/i;
+/** Match the usual folders and files for caches, builds, reports and the state of servers. */
+const FOLDER_OF_BY_PRODUCTS =
+  /(?:^|\/)(?:\.[^/]+|node_modules|target|build|dist|tmp|logs?|coverage|htmlcov|(?:[a-z]+-)?(?:reports?|results))(?:\/|$)/;
+const BY_PRODUCT =
+  /(?:junit|report|coverage|results)[^/]*\.(?:xml|json|html)$|\.(?:out|pid|lock|db|sqlite3?)(?:-\w+)?$/;
 
 /** The files from which pytest learns which tests to repeat. Without them, it runs all. */
 export const LAST_FAILED = /\.pytest_cache\/v\/cache\/(?:lastfailed|stepwise)$/;
@@ -180,11 +185,16 @@ export class InterceptedScript {
           ...branch.changedPaths().filter((path) => uploaded.has(path) || LAST_FAILED.test(path)),
           ...branch
             .newPaths()
-            .filter((path) => (SNAPSHOT.test(path) || LAST_FAILED.test(path)) && isInScope(path, scope)),
+            .filter((path) => (mayBeExpectedResult(path) || LAST_FAILED.test(path)) && isInScope(path, scope)),
         ];
         onUnrestored(checked.filter((path) => !(isAlone && isInScope(path, scope))));
         if (isAlone) await branch.reset(stop).catch(failScriptIfLost);
       },
     });
   }
+}
+
+/** Returns whether a test may compare its result with a new file. Such files can have any name. */
+function mayBeExpectedResult(path: string): boolean {
+  return SNAPSHOT.test(path) || !(FOLDER_OF_BY_PRODUCTS.test(path) || BY_PRODUCT.test(path));
 }
