@@ -49,10 +49,10 @@ exec)
 esac`;
 
 it.for([
-  { cause: 'its script', script: 'cd /; exit 3', files: [], code: 11 },
-  { cause: 'a script that ends its process group', script: 'trap "kill 0" EXIT; exit 3', files: [], code: 11 },
-  { cause: 'the connection', script: 'exit 3', files: ['lost'], code: 12 },
-])('tells gitlab-runner that a step has failed because of $cause', async ({ script, files, code }) => {
+  { cause: 'the script fails', script: 'cd /; exit 3', files: [], code: 11 },
+  { cause: 'the script kills its process group', script: 'trap "kill 0" EXIT; exit 3', files: [], code: 11 },
+  { cause: 'the connection is lost', script: 'exit 3', files: ['lost'], code: 12 },
+])('exits with $code if $cause', async ({ script, files, code }) => {
   const folder = await makeTempFolder('executor');
   onTestFinished(() => folder.remove());
   await writeFile(join(folder.path, 'quorate'), QUORATE_WITH_EXEC, { mode: 0o755 });

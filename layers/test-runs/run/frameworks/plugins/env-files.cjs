@@ -37,7 +37,7 @@ function statOrNull(descriptor) {
   }
 }
 
-/** Returns whether this process has got more than its standard streams. Of its own pipes, Node has both ends. */
+/** Returns whether this process inherited descriptors besides stdio. Node holds both ends of its own pipes. */
 function hasFurtherDescriptors() {
   const all = Array.from({ length: CLOSED_DESCRIPTORS }, (_, descriptor) => statOrNull(descriptor));
   const isOwnPipe = ({ ino }) =>
@@ -68,9 +68,10 @@ function hideFromLoader(option) {
  */
 exports.applyEnvFiles = (main, option) => {
   if (env.NODE_OPTIONS?.trim() !== option.trim()) return;
+  // The permission model forbids `execve`.
   const options = process.permission ? undefined : optionsOfFiles()?.trim();
   const words = [process.argv0, ...execArgv, '--', ...process.argv.slice(1)];
-  // A new start would lose further descriptors, such as the channel to a parent. The permission model forbids it.
+  // Restarting Node would close inherited descriptors, such as an IPC channel.
   if (options && !hasFurtherDescriptors())
     process.execve?.(process.execPath, words, { ...env, NODE_OPTIONS: options + option });
   else if (LOADER.test(main)) hideFromLoader(option);
