@@ -8,6 +8,7 @@ import { PROJECT } from '../project/project-files.ts';
 import type { CopyWorkspace } from '../workers/copy-workspace.ts';
 import { commandsForPaths, isInScope } from '../workers/listing.ts';
 import { type FinishedStep, type StepControl, withMethods, WorkerLost, type Workspace } from '../workers/workspace.ts';
+import { mayBeExpectedResult } from './expected-results.ts';
 import {
   type StartAnswer,
   answering,
@@ -18,14 +19,6 @@ import {
   withHooks,
 } from './hooks.ts';
 import { readStarts, type FrameworkStart } from './start.ts';
-
-/** Matches the usual names of files that a test writes if they are missing, and compares with afterwards. */
-const SNAPSHOT = /snapshot|\.snap$|golden|baseline|approved|cassette|testdata/i;
-/** Match the usual folders and files for caches, builds, reports and the state of servers. */
-const FOLDER_OF_BY_PRODUCTS =
-  /(?:^|\/)(?:\.[^/]+|node_modules|target|build|dist|tmp|logs?|coverage|htmlcov|(?:[a-z]+-)?(?:reports?|results))(?:\/|$)/;
-const BY_PRODUCT =
-  /(?:junit|report|coverage|results)[^/]*\.(?:xml|json|html)$|\.(?:out|pid|lock|db|sqlite3?)(?:-\w+)?$/;
 
 /** The files from which pytest learns which tests to repeat. Without them, it runs all. */
 export const LAST_FAILED = /\.pytest_cache\/v\/cache\/(?:lastfailed|stepwise)$/;
@@ -192,9 +185,4 @@ export class InterceptedScript {
       },
     });
   }
-}
-
-/** Returns whether a test may compare its result with a new file. Such files can have any name. */
-function mayBeExpectedResult(path: string): boolean {
-  return SNAPSHOT.test(path) || !(FOLDER_OF_BY_PRODUCTS.test(path) || BY_PRODUCT.test(path));
 }

@@ -49,6 +49,13 @@ is_in_background() {
   grep -q '^SigIgn:.*[2367abef]$' /proc/$$/status 2>/dev/null
 }
 
+# Prints the arguments that are not options, each with a blank after it.
+print_operands() {
+  for _word; do
+    case $_word in -*) ;; *) printf '%s ' "$_word" ;; esac
+  done
+}
+
 # Runs a framework whose output may not show its cases, and records whether it has failed.
 run_and_record() {
   # The program may be a server. It must replace this process, so that the script can stop it by its process id.
@@ -80,13 +87,13 @@ if [ -n "$QUORATE_TEST_STARTS" ]; then
       [ $_code = 200 ] || exit $_code
       unset QUORATE_TEST_STARTS
       # shellcheck disable=SC1091,SC3067 # The file is one of the step. dash, bash and BusyBox have `-O`.
-      case "$_name $* " in
+      case "$_name $(print_operands "$@")" in
         # Another user could not write the results.
         rspec* | bundle*) [ ! -O "$QUORATE_TEST_OUT" ] || . "$QUORATE_TEST_IN/observe-rspec.sh" ;;
         go* | 'cargo test '* | 'cargo nextest '*) run_and_record "$@" ;;
         # These are servers, and run no tests.
         *[Rr]'un '* | *':dev '* | *' watch '*) ;;
-        *[Tt]'est '* | *'check '* | *'build '* | *' verify '* | *' package '* | *' install '*) run_and_record "$@" ;;
+        *[Tt]'est '* | *'TestReport '* | *'check '* | *'build '* | *' verify '* | *' package '* | *' install '*) run_and_record "$@" ;;
       esac
       ;;
     # Node could not read the hook.
