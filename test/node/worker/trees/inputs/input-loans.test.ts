@@ -80,7 +80,8 @@ class Machine {
       putFile: () => expect.unreachable(),
       checkDisk: async () => {},
     };
-    const usual = { filesFolder: join(this.root, 'inputs'), filesBytes: 2 ** 30, outputBytes: 0 };
+    // Without its own space, the machine would keep no folder on a disk that is nearly full.
+    const usual = { filesFolder: join(this.root, 'inputs'), filesBytes: 2 ** 30, spaceBytes: 2 ** 31, outputBytes: 0 };
     this.trees = await DiskJobTrees.open(blobs, { ...usual, ...options });
   }
 
