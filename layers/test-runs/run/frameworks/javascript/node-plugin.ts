@@ -14,6 +14,7 @@ import { readStepLines, withReasonFirst } from '../common/step-files.ts';
 const PLUGINS = {
   'batch.cjs': readFileSync(new URL('../plugins/batch.cjs', import.meta.url), 'utf8'),
   'coverage-maps.cjs': readFileSync(new URL('../plugins/coverage-maps.cjs', import.meta.url), 'utf8'),
+  'child-processes.cjs': readFileSync(new URL('../plugins/child-processes.cjs', import.meta.url), 'utf8'),
   'env-files.cjs': readFileSync(new URL('../plugins/env-files.cjs', import.meta.url), 'utf8'),
   'preload.cjs': readFileSync(new URL('../plugins/preload.cjs', import.meta.url), 'utf8'),
   'jest-reporter.cjs': readFileSync(new URL('../plugins/jest-reporter.cjs', import.meta.url), 'utf8'),

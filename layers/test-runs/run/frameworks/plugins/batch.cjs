@@ -2,9 +2,9 @@
 
 /** @import { CaseResult, Test } from '../../../../../src/testing/test.ts' */
 
-const { ChildProcess } = require('node:child_process');
 const { appendFileSync, existsSync, mkdirSync, openSync, readFileSync, writeFileSync } = require('node:fs');
 const { join, relative } = require('node:path');
+const { onSpawn } = require('./child-processes.cjs');
 
 const { QUORATE_TEST_IN: IN, QUORATE_TEST_OUT: OUT, QUORATE_TEST_WORKER, QUORATE_TEST_WORKERS } = process.env;
 
@@ -244,25 +244,12 @@ exports.uniqueNumber = (count) => worker + count * Number(QUORATE_TEST_WORKERS ?
  * @param {(message: any) => unknown} rewrite
  */
 exports.rewriteMessages = (rewrite) => {
-  const spawn = Reflect.get(ChildProcess.prototype, 'spawn');
-  ChildProcess.prototype.spawn = function (child) {
-    const result = spawn.call(this, child);
-    const send = this.send?.bind(this);
-    if (send) this.send = (message, ...rest) => send(rewrite(message), ...rest);
-    return result;
-  };
-};
-
-/**
- * Calls `change` with the options of each child process before that starts.
- * @param {(options: { args: string[], envPairs: string[] }) => void} change
- */
-exports.beforeSpawn = (change) => {
-  const spawn = Reflect.get(ChildProcess.prototype, 'spawn');
-  ChildProcess.prototype.spawn = function (child) {
-    change(child);
-    return spawn.call(this, child);
-  };
+  onSpawn({
+    after(child) {
+      const send = child.send?.bind(child);
+      if (send) child.send = (message, ...rest) => send(rewrite(message), ...rest);
+    },
+  });
 };
 
 /**
@@ -271,7 +258,7 @@ exports.beforeSpawn = (change) => {
  */
 exports.numberChildren = (name) => {
   const numbered = (pair) => (pair === `${name}=1` ? `${name}=${String(exports.worker)}` : pair);
-  exports.beforeSpawn((child) => (child.envPairs = child.envPairs.map(numbered)));
+  onSpawn({ before: (child) => (child.envPairs = child.envPairs.map(numbered)) });
 };
 
 /** The folder for the user's coverage reports if they cover only a batch. */

@@ -1,10 +1,10 @@
 // Lets NODE_OPTIONS in an environment file apply. Programs that load such a file prefer the variables that are already
 // set, so the option that loads our plugins would hide the file's value.
 
-const { ChildProcess } = require('node:child_process');
 const { fstatSync, readFileSync, statSync } = require('node:fs');
 const { isatty } = require('node:tty');
 const util = require('node:util');
+const { onSpawn } = require('./child-processes.cjs');
 
 const { env, execArgv } = process;
 const LOADER = /\/node_modules\/(dotenv[\w-]*|env-cmd)\//;
@@ -52,12 +52,12 @@ function hasFurtherDescriptors() {
  */
 function hideFromLoader(option) {
   delete env.NODE_OPTIONS;
-  const spawn = Reflect.get(ChildProcess.prototype, 'spawn');
-  ChildProcess.prototype.spawn = function (child) {
-    const pair = child.envPairs.find((one) => one.startsWith(PREFIX)) ?? PREFIX;
-    child.envPairs = [...child.envPairs.filter((one) => one !== pair), pair.includes(option) ? pair : pair + option];
-    return spawn.call(this, child);
-  };
+  onSpawn({
+    before(child) {
+      const pair = child.envPairs.find((one) => one.startsWith(PREFIX)) ?? PREFIX;
+      child.envPairs = [...child.envPairs.filter((one) => one !== pair), pair.includes(option) ? pair : pair + option];
+    },
+  });
 }
 
 /**

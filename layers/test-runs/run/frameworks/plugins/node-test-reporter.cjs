@@ -6,6 +6,7 @@
 const { resolve } = require('node:path');
 const { inspect } = require('node:util');
 const batch = require('./batch.cjs');
+const { onSpawn } = require('./child-processes.cjs');
 
 const { serialFlag, reporters, sharesProcess, hasThresholds } = batch.options;
 const CAN_SKIP = process.allowedNodeEnvironmentFlags.has('--test-skip-pattern');
@@ -19,10 +20,12 @@ const idOf = (path) => batch.pathOf(resolve(path));
 function list() {
   batch.requireVersion('Node', process.versions.node, '20.11', '27');
   const files = [];
-  batch.beforeSpawn(({ args, envPairs }) => {
-    if (!envPairs.includes('NODE_TEST_CONTEXT=child-v8')) return;
-    files.push({ id: idOf(args.at(-1)), suite: idOf(args.at(-1)) });
-    throw new Error('it is only listed');
+  onSpawn({
+    before({ args, envPairs }) {
+      if (!envPairs.includes('NODE_TEST_CONTEXT=child-v8')) return;
+      files.push({ id: idOf(args.at(-1)), suite: idOf(args.at(-1)) });
+      throw new Error('it is only listed');
+    },
   });
   process.on('exit', () => {
     const serial = (sharesProcess && '--test-isolation=none') || serialFlag;

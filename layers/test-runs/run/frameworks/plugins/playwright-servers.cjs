@@ -1,9 +1,10 @@
 // The servers that Playwright starts for its tests, which it calls `webServer`.
 
-const { ChildProcess, spawn } = require('node:child_process');
+const { spawn } = require('node:child_process');
 const { existsSync, readFileSync, readlinkSync, writeSync } = require('node:fs');
 const { connect } = require('node:net');
 const { hostname } = require('node:os');
+const { onSpawn } = require('./child-processes.cjs');
 
 const CONNECT_MS = 1000;
 const BOOT_ID = '/proc/sys/kernel/random/boot_id';
@@ -61,16 +62,15 @@ async function printPorts(servers) {
  * a guard kills that group when this process dies.
  */
 function guardServers() {
-  const start = Reflect.get(ChildProcess.prototype, 'spawn');
-  ChildProcess.prototype.spawn = function (options) {
-    const result = start.call(this, options);
-    if (!options.detached || !this.stdout || !this.pid) return result;
-    const script = `read -r _ || kill -9 -${String(this.pid)}`;
-    const guard = spawn('/bin/sh', ['-c', script], { detached: true, stdio: ['pipe', 'ignore', 'ignore'] });
-    for (const emitter of [guard, guard.stdin]) emitter.on('error', () => undefined).unref();
-    this.on('close', () => guard.stdin.end('\n'));
-    return result;
-  };
+  onSpawn({
+    after(child, { detached }) {
+      if (!detached || !child.stdout || !child.pid) return;
+      const script = `read -r _ || kill -9 -${String(child.pid)}`;
+      const guard = spawn('/bin/sh', ['-c', script], { detached: true, stdio: ['pipe', 'ignore', 'ignore'] });
+      for (const emitter of [guard, guard.stdin]) emitter.on('error', () => undefined).unref();
+      child.on('close', () => guard.stdin.end('\n'));
+    },
+  });
 }
 
 module.exports = { guardServers, printPorts, serversOf };

@@ -1,8 +1,9 @@
 // Holds a process of Node that a script starts as a framework. See ../../scripts/hooks.ts.
 
-const { ChildProcess, spawnSync } = require('node:child_process');
+const { spawnSync } = require('node:child_process');
 const { existsSync, realpathSync } = require('node:fs');
 const { join } = require('node:path');
+const { onSpawn } = require('./child-processes.cjs');
 
 const { env, execArgv, execPath } = process;
 const [, main = ''] = process.argv;
@@ -49,11 +50,7 @@ function withHooks({ args, envPairs: pairs }) {
  * `cross-env` may replace NODE_OPTIONS.
  */
 function keepHooksInChildren() {
-  const spawn = Reflect.get(ChildProcess.prototype, 'spawn');
-  ChildProcess.prototype.spawn = function (child) {
-    child.envPairs &&= withHooks(child);
-    return spawn.call(this, child);
-  };
+  onSpawn({ before: (child) => (child.envPairs &&= withHooks(child)) });
 }
 
 if ((FRAMEWORK.test(main) && !isOwnProgram()) || execArgv.includes('--test')) ask();
