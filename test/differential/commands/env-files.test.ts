@@ -65,6 +65,12 @@ test('a filter applies although a step gives NODE_OPTIONS a default', async () =
   expect(run.printed).toContain('default for NODE_OPTIONS does not apply');
 });
 
+test('a notice names the default that keeps a framework from being noticed', async () => {
+  const files = { run: 'export NODE_OPTIONS=${NODE_OPTIONS:---no-warnings}\nnode --test', 'a.test.js': '' };
+  const run = await runScript(files, 'sh run');
+  expect(run.printed).toContain('because it gives NODE_OPTIONS a default');
+});
+
 test('an environment file with other variables does not keep tests from being divided', async () => {
   const source = `require('node:test')('has it', () => require('node:assert')(process.env.MODE));`;
   const run = await runScript(

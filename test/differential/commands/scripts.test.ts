@@ -48,6 +48,19 @@ describe('the script decides what the verdict of its tests means', () => {
     expect(run.cases).toContain('sh run#own flaky');
   });
 
+  test.for([
+    ['gradle test --tests A --rerun', 0],
+    ['gradle jacocoTestReport', 0],
+    ['mvn verify -Dtest=DryRun', 0],
+    ['gradle bootRun', 1],
+  ] as const)('after `%s` has failed once, it ends with %i', async ([command, code]) => {
+    const tools = (await projectFolder({ gradle: `#!/bin/sh\n${FLAKY}`, mvn: `#!/bin/sh\n${FLAKY}` })).path;
+    for (const name of ['gradle', 'mvn']) chmodSync(join(tools, name), 0o755);
+    const variables = { PATH: `${tools}:${process.env['PATH']}` };
+    const run = await runUnasked({ run: `${command} && ${note('after')}` }, 'sh run', [], variables);
+    expect(run.code, run.printed).toBe(code);
+  });
+
   test('a failure that its tests cause is not flaky, although a retry without them passes', async () => {
     const check = 'node --test --test-reporter=dot && echo 1..1 && echo ok 1 own && [ ! -d leak ]';
     const run = await runScript({ 'a.test.js': `require('node:fs').mkdirSync('leak')`, run: check }, 'sh run');

@@ -47,7 +47,6 @@ interface Decision {
  */
 type AttemptEnd = 'passed' | 'failedByTests' | 'failedItself' | 'stopped';
 
-const NO_FRAMEWORK = 'it has started no known framework; --framework or --list can divide it';
 /** How long a stopped script may clean up. The run waits only `GRACE_MS` for a worker. */
 const TEARDOWN_MS = 4000;
 const REPEATS_FAILURES = /\bjest\b.* (?:-f|--only-?failures)(?: |$)/i;
@@ -258,9 +257,9 @@ export class ScriptRun implements AsyncDisposable {
     const decisions = await Promise.all(this.#decisions.values());
     const refusals = decisions.flatMap(({ notDivided }) => notDivided ?? []);
     const cases = await this.#undividedCases(ran);
-    const reason =
-      exitCode === 0 || cases.length > 0 ? NO_FRAMEWORK : 'it has failed before starting any known framework';
-    if (refusals.length === 0) this.#notify(notDividedNotice(this.#options.script.id, reason));
+    const { script } = this.#options;
+    if (refusals.length === 0)
+      this.#notify(notDividedNotice(script.id, whyNoFramework(script, exitCode !== 0 && cases.length === 0)));
     this.#hasRefusals = refusals.length > 0;
     this.#hasNoTests = refusals.length > 0 && refusals.every((notDivided) => notDivided instanceof NoTests);
     const failedListing = refusals.some((one) => one instanceof ListingFailed);
@@ -487,4 +486,12 @@ export class ScriptRun implements AsyncDisposable {
   #notify(text: string): void {
     this.#options.context.onEvent({ kind: 'notice', text });
   }
+}
+
+function whyNoFramework({ untouchedVariables: [variable] }: Script, hasFailedEarly: boolean): string {
+  if (variable !== undefined)
+    return `it gives ${variable} a default, which can hide its framework; --framework can divide it`;
+  return hasFailedEarly
+    ? 'it has failed before starting any known framework'
+    : 'it has started no known framework; --framework or --list can divide it';
 }

@@ -11,7 +11,7 @@ import { MAKEFILES } from './makefile.ts';
 import { mayObserveRuby, observingRuby } from './observe-ruby.ts';
 import { reachableCode } from './reachable-code.ts';
 import { scriptsOfPackage, shapeOf } from './script-steps.ts';
-import { textOfFiles, wholeCommand } from './whole-command.ts';
+import { textOfFiles, variablesWithDefault, wholeCommand } from './whole-command.ts';
 
 const ENVIRONMENTS = ['venv', '.venv', 'env'];
 /** Matches jest's flag after its name. Only the long one is recognized elsewhere, as in `npm test -- --onlyFailures`. */
@@ -46,6 +46,7 @@ export function scriptFramework(request: FrameworkRequest, detect: Script['detec
       hasOtherSteps,
       lastStart,
       mayUseCargo,
+      untouchedVariables: needsList === true ? [] : variablesWithDefault(text),
       rereadsFailures: text.includes('jest') && ONLY_FAILURES.test(text),
     },
     // Workers get a virtual environment only if the command uses it.

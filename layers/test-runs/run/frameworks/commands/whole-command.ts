@@ -52,6 +52,11 @@ export function notDividedNotice(id: string, reason: string): string {
   return `\`${id}\` runs as one test on one worker, because ${reason}`;
 }
 
+/** Returns those variables of the observers to which a script gives a default. */
+export function variablesWithDefault(text: string): readonly string[] {
+  return OBSERVER_VARIABLES.filter((name) => defaultOf(name).test(text));
+}
+
 function hiddenDefaultNotice(name: string): string {
   return `with a filter or a quarantine, the script's default for ${name} does not apply; if it matters, set it with --env`;
 }
@@ -62,8 +67,7 @@ function hiddenDefaultNotice(name: string): string {
  */
 export function wholeCommand(command: WholeCommand, reason: string | null, observer?: Observer): Framework {
   const test = testOfCommand(command.id);
-  const text = `${command.source}\n${command.code ?? ''}`;
-  const withDefault = OBSERVER_VARIABLES.filter((name) => defaultOf(name).test(text));
+  const withDefault = variablesWithDefault(`${command.source}\n${command.code ?? ''}`);
   const hidden = command.needsList === true ? withDefault : [];
   const unobserved = command.needsList === true ? [] : withDefault;
   return {

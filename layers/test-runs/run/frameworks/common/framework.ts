@@ -219,6 +219,8 @@ export interface Script {
   readonly rereadsFailures: boolean;
   /** Whether the script may call Cargo, whose builds the hooks keep apart from those of other copies. */
   readonly mayUseCargo: boolean;
+  /** The variables that load no hook, because that would hide the default which the script gives them. */
+  readonly untouchedVariables: readonly string[];
   /** The command of the framework in the script's folder after which nothing follows, or null if none is known. */
   readonly lastStart: string | null;
   /**
