@@ -289,16 +289,52 @@ require('node:test')('a', () => require('node:assert')(had));`;
     expect(run.log).toEqual(['fresh', 'fresh', 'fresh', 'fresh']);
   });
 
-  test('a retry beside a server does not count if it finds the expected result that the test has written', async () => {
-    const body = `const fs = require('node:fs'), had = fs.existsSync('test_page/home.yml');
-fs.mkdirSync('test_page', { recursive: true }); fs.writeFileSync('test_page/home.yml', '');
+  const besideServer = (before = ':'): string =>
+    `${note('began')}; ${before}; sleep 600 & server=$!; node --test && ${note('deployed')}; code=$?; kill $server; exit $code`;
+
+  test.for([
+    ['a new file', `existsSync('tmp.out')`, `writeFileSync('tmp.out', '')`],
+    ['a new folder', `existsSync('build')`, `mkdirSync('build', { recursive: true })`],
+    ['a file of an earlier step', `statSync('built').size`, `writeFileSync('built', 'new')`],
+    ['an uploaded log', `statSync('run.log').size`, `writeFileSync('run.log', 'new')`],
+  ])('a test that passes beside a server only because of %s that it has left fails', async ([, check, change]) => {
+    const body = `const fs = require('node:fs'), had = fs.${check}; fs.${change};
 require('node:test')('a', () => require('node:assert')(had));`;
-    const script = 'sleep 600 & server=$!; node --test; code=$?; kill $server; exit $code';
-    const run = await runUnasked({ 'a.test.js': body, run: script }, 'sh run');
-    expect(run.printed).toContain('test_page/home.yml');
+    const run = await runUnasked({ 'a.test.js': body, 'run.log': '', run: besideServer(': >built') }, 'sh run');
+    expect(run.cases, run.printed).toContain('a.test.js#a failed');
     expect(run.code).toBe(1);
-    const withCache = await runUnasked({ 'a.test.js': body.replaceAll('test_page', 'tmp'), run: script }, 'sh run');
-    expect(withCache.code, withCache.printed).toBe(0);
+    expect(run.log).not.toContain('deployed');
+  });
+
+  test.for([
+    ['once', '', ['began', 'deployed']],
+    ['again if the test has left a file', writing('left', ''), ['began', 'began', 'deployed']],
+  ] as const)('a script with a server and a flaky test runs %s', async ([, change, log]) => {
+    const body = `const fs = require('node:fs'), tried = process.env.SHARED + '/tried', had = fs.existsSync(tried);
+fs.writeFileSync(tried, ''); ${change}
+require('node:test')('a', () => require('node:assert')(had));`;
+    for (const start of [runUnasked, runScript]) {
+      const run = await start({ 'a.test.js': body, run: besideServer() }, 'sh run');
+      expect(run.cases, run.printed).toEqual(['a.test.js#a flaky']);
+      expect(run.code).toBe(0);
+      expect(start === runUnasked ? run.log : run.log.slice(-1)).toEqual(start === runUnasked ? log : ['deployed']);
+    }
+  });
+
+  test('a test that always fails beside a server does not repeat the script', async () => {
+    const files = { 'a.test.js': writing('left', '') + nodeTests({ a: 'false' }), run: besideServer() };
+    const run = await runUnasked(files, 'sh run');
+    expect(run.cases, run.printed).toEqual(['a.test.js#a failed']);
+    expect(run.log).toEqual(['began']);
+  });
+
+  test('a file that a test writes outside of its package does not pass its retry', needs('make'), async () => {
+    const body = `const fs = require('node:fs'), had = fs.existsSync('../golden'); fs.writeFileSync('../golden', '');
+require('node:test')('a', () => require('node:assert')(had));`;
+    const Makefile = 'all: test\n\techo deployed >>$$SHARED/log\ntest:\n\tcd api && node --test\n';
+    const run = await runUnasked({ 'api/a.test.js': body, Makefile }, 'make -j2');
+    expect(run.code, run.printed).toBe(1);
+    expect(run.log).toEqual([]);
   });
 });
 

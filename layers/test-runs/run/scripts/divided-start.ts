@@ -19,11 +19,17 @@ import {
   WorkerLost,
   type Workspace,
 } from '../workers/workspace.ts';
-import { type Entering, type InterceptedScript, LAST_FAILED } from './intercepted-script.ts';
+import type { Entering, InterceptedScript } from './intercepted-script.ts';
 import { type Label, filtersFor, labelled, withBothLabels } from './labels.ts';
 import { mayRunBesideOthers, type FrameworkStart } from './start.ts';
 
 const HIGHEST_EXIT_CODE = 255;
+
+/** The files from which pytest learns which tests to repeat. Without them, it runs all. */
+const LAST_FAILED = /\.pytest_cache\/v\/cache\/(?:lastfailed|stepwise)$/;
+
+/** The caches that every run of pytest writes. No test compares its result with them. */
+const PYTHON_CACHES = /(?:^|\/)(?:__pycache__|\.pytest_cache)(?:\/|$)/;
 
 /** The raw data of coverage tools. Unlike other files for which `isToolCachePath` holds, later steps read it. */
 const RAW_COVERAGE = /(?:^|\/)(?:\.coverage|\.nyc_output\/)|\.(?:gcda|profraw)$/;
@@ -92,8 +98,7 @@ export class DividedStart implements Entering {
   readonly reported: FrameworkStart[] = [];
   readonly onUnrestored = (paths: readonly string[]): void => {
     const readsFailures = this.framework.installed?.includes('.pytest_cache') === true;
-    const matters = (path: string): boolean =>
-      LAST_FAILED.test(path) ? readsFailures : isOutput(path) && !path.endsWith('.log');
+    const matters = (path: string): boolean => (LAST_FAILED.test(path) ? readsFailures : !PYTHON_CACHES.test(path));
     this.#unrestored ??= paths.find(matters);
   };
   readonly #options: DividedStartOptions;
@@ -162,9 +167,7 @@ export class DividedStart implements Entering {
     const framework = labelled(this.isInPlace ? this.#watchingParts(asOneUnit(chosen)) : chosen, label, folder);
     const endsAtCrash = this.runsAll || (this.#options.isRepeated === true && !quarantine.isQuarantined);
     try {
-      const scheduler = await dispatchTests(own, { ...framework, endsAtCrash }, site, signal);
-      this.#distrustRetries(scheduler);
-      return scheduler;
+      return await dispatchTests(own, { ...framework, endsAtCrash }, site, signal);
     } catch (error) {
       // The framework explains such a failure best when it runs by itself.
       if (error instanceof StepFailed || error instanceof WorkerLost)
@@ -173,12 +176,11 @@ export class DividedStart implements Entering {
     }
   }
 
-  /** Fails the tests if one may have passed only because its first attempt has changed what it checks. */
-  #distrustRetries(scheduler: Scheduler): void {
-    const flaky = this.#unrestored && scheduler.report().cases.find(({ verdict }) => verdict === 'flaky');
-    if (!flaky) return;
-    const cause = `${this.#unrestored} has changed, and cannot be restored beside the script's other processes`;
-    scheduler.fail(flaky, `${flaky.name} has passed a retry, which does not count: ${cause}`);
+  /** Returns why a test may have passed its retry only because of what its first attempt has left, if one may have. */
+  doubtAboutRetry(): string | undefined {
+    const flaky = this.#unrestored && this.scheduler?.report().cases.find(({ verdict }) => verdict === 'flaky');
+    if (!flaky) return undefined;
+    return `${flaky.name} has passed a retry, but ${this.#unrestored} had changed, and could not be restored beside the script's other processes`;
   }
 
   /** Returns the exit code of tests that have failed. Frameworks give higher codes to worse ends, such as a crash. */

@@ -8,7 +8,6 @@ import { PROJECT } from '../project/project-files.ts';
 import type { CopyWorkspace } from '../workers/copy-workspace.ts';
 import { commandsForPaths, isInScope } from '../workers/listing.ts';
 import { type FinishedStep, type StepControl, withMethods, WorkerLost, type Workspace } from '../workers/workspace.ts';
-import { mayBeExpectedResult } from './expected-results.ts';
 import {
   type StartAnswer,
   answering,
@@ -20,15 +19,12 @@ import {
 } from './hooks.ts';
 import { readStarts, type FrameworkStart } from './start.ts';
 
-/** The files from which pytest learns which tests to repeat. Without them, it runs all. */
-export const LAST_FAILED = /\.pytest_cache\/v\/cache\/(?:lastfailed|stepwise)$/;
-
 export interface Entering {
   /** The folder in which the workspace follows and restores files. */
   readonly scope: string;
   /** Whether all tests run here, so that the script must find what they leave. */
   readonly isInPlace: boolean;
-  /** Called with the changed uploads, new snapshots and records of failures that a reset leaves as they are. */
+  /** Called with the changed paths that a reset leaves as they are. */
   readonly onUnrestored: (paths: readonly string[]) => void;
 }
 
@@ -158,7 +154,6 @@ export class InterceptedScript {
       return asStepOfStart(onWorker, { ...place, placement: isInPlace ? 'inPlace' : 'divided' });
     };
     const failed = this.#failed.signal;
-    const copy = this.#copy;
     return withMethods(branch, {
       // The servers of a script end with it, so a result from after its failure says nothing about the tests.
       async run(step, folder, control) {
@@ -173,14 +168,7 @@ export class InterceptedScript {
         if (isInPlace) await stopLeftProcesses();
         // Nothing shows which changes are those of the tests, and undoing the others could hide a failure.
         const isAlone = !start.hasNeighbours && activity.equals(await readActivity());
-        const uploaded = copy.startingFiles;
-        const checked = [
-          ...branch.changedPaths().filter((path) => uploaded.has(path) || LAST_FAILED.test(path)),
-          ...branch
-            .newPaths()
-            .filter((path) => (mayBeExpectedResult(path) || LAST_FAILED.test(path)) && isInScope(path, scope)),
-        ];
-        onUnrestored(checked.filter((path) => !(isAlone && isInScope(path, scope))));
+        onUnrestored(branch.changedPaths().filter((path) => !(isAlone && isInScope(path, scope))));
         if (isAlone) await branch.reset(stop).catch(failScriptIfLost);
       },
     });

@@ -74,6 +74,11 @@ export class ScriptRun implements AsyncDisposable {
   readonly #divided = new Map<string, DividedStart>();
   /** The keys of the starts that the script has ended before their verdict. */
   readonly #terminated = new Set<string>();
+  /**
+   * The tests that have passed only in a retry which found the files of their failed attempt, by the keys of their
+   * starts. They count once they have passed in a further attempt of the script, which begins with a restored project.
+   */
+  readonly #unconfirmed = new Map<string, DividedStart>();
   readonly #becomesUndivided = Promise.withResolvers<void>();
   /**
    * Stops the tests of open starts. These tests outlive the loss of the first worker, but not the end of its script.
@@ -93,6 +98,7 @@ export class ScriptRun implements AsyncDisposable {
   /** Whether a framework that the script has started runs its tests itself. */
   #hasRefusals = false;
   #mayHaveBrokenWorker = false;
+  #hasDoubtedRetry = false;
 
   constructor(options: ScriptRunOptions) {
     const { context, framework, script, slots } = options;
@@ -129,6 +135,11 @@ export class ScriptRun implements AsyncDisposable {
   /** Whether a framework has failed to list its tests and then by itself, which may be the fault of the worker. */
   get mayHaveBrokenWorker(): boolean {
     return this.#mayHaveBrokenWorker;
+  }
+
+  /** Whether an attempt of the script has failed because a retry of its tests did not count. */
+  get hasDoubtedRetry(): boolean {
+    return this.#hasDoubtedRetry;
   }
 
   /** Wraps a slot, so that its worker is the first worker, which runs the script with its starts intercepted. */
@@ -189,6 +200,7 @@ export class ScriptRun implements AsyncDisposable {
     const ending = await this.#endingOf(ran);
     this.#hasPassed = ending === 'passed';
     if (ending === 'stopped' || ending === 'failedItself') this.#hasFailedItself = true;
+    if (ending === 'failedByTests' && (await this.#reopenUnconfirmed())) return withoutFiles(ran);
     // Only undivided tests are worth another attempt. The other steps count like a final check, which is not retried.
     const undivided = await this.#undividedCases(ran);
     const isSettled =
@@ -197,9 +209,19 @@ export class ScriptRun implements AsyncDisposable {
     if (ending === 'failedItself' && this.#workers.haveHelped) this.#notify(NEEDS_ONE_WORKER);
     // The batches have returned their files. The script's other files are no results, unless it updates snapshots itself.
     const updatesItself = this.#options.framework.updatesFiles === true && undivided.length > 0;
-    const files = !updatesItself && ran.files && { files: { ...ran.files, written: [], deleted: [] } };
-    if (ending === 'failedByTests') return { ...ran, ...files, exitCode: 0, omitsSummary: true };
-    return { ...ran, ...files, ...(isSettled && { omitsSummary: true }) };
+    const result = updatesItself ? ran : withoutFiles(ran);
+    if (ending === 'failedByTests') return { ...result, exitCode: 0, omitsSummary: true };
+    return { ...result, ...(isSettled && { omitsSummary: true }) };
+  }
+
+  /** Returns whether all failed starts are unconfirmed. If so, the next attempt runs their tests again. */
+  async #reopenUnconfirmed(): Promise<boolean> {
+    const failed: string[] = [];
+    for (const [key, decision] of this.#decisions) if (isFailure(await decision)) failed.push(key);
+    if (!failed.every((key) => this.#unconfirmed.has(key))) return false;
+    for (const key of failed) this.#decisions.delete(key);
+    this.#hasDoubtedRetry = true;
+    return true;
   }
 
   /**
@@ -216,9 +238,7 @@ export class ScriptRun implements AsyncDisposable {
     if (exitCode === null) return 'stopped';
     if (exitCode === 0) return 'passed';
     const decisions = await Promise.all(this.#decisions.values());
-    return decisions.some(({ answer }) => typeof answer === 'number' && answer !== 0)
-      ? 'failedByTests'
-      : 'failedItself';
+    return decisions.some(isFailure) ? 'failedByTests' : 'failedItself';
   }
 
   /** Keeps a script from being retried if a framework has passed its tests itself, and another step has failed. */
@@ -291,7 +311,7 @@ export class ScriptRun implements AsyncDisposable {
     else this.#terminated.delete(start.key);
     const { divided } = decision;
     if (divided !== undefined && script.intercepted.has(start.key)) {
-      if (this.#mustRepeat(divided, script))
+      if (!this.#unconfirmed.has(start.key) && this.#mustRepeat(divided, script))
         decision = await this.#record(start, this.#repeat({ ...decision, divided }, { script, start }, signal));
       else await script.remove(divided.recordsOfFailures());
       await divided.release();
@@ -308,6 +328,8 @@ export class ScriptRun implements AsyncDisposable {
   }
 
   async #decide(start: FrameworkStart, signal: AbortSignal): Promise<Decision> {
+    const unconfirmed = this.#unconfirmed.get(start.key);
+    if (unconfirmed !== undefined) return await this.#confirm(unconfirmed, start, signal);
     const { script } = this.#options;
     this.#expectSameOrder(start);
     this.#expectKnownFailures(start);
@@ -326,8 +348,25 @@ export class ScriptRun implements AsyncDisposable {
       const divided = new DividedStart({ start, framework, placement, runsAll, isLast, label, folder });
       // The assistants have given up their slots.
       divided.needsFirstWorker ||= this.#mayHaveBrokenWorker;
-      return await this.#divide(divided, context, signal);
+      const decision = await this.#divide(divided, context, signal);
+      const doubt = decision.answer === 0 ? divided.doubtAboutRetry() : undefined;
+      if (doubt === undefined) return decision;
+      this.#notify(`${doubt}; the tests count as failed until they pass in a retry of the whole script`);
+      this.#unconfirmed.set(start.key, divided);
+      return { answer: divided.exitCodeOfFailure(), divided };
     });
+  }
+
+  /** Runs unconfirmed tests once, in a script that has started again. If they pass, their earlier results stand. */
+  async #confirm(earlier: DividedStart, start: FrameworkStart, signal: AbortSignal): Promise<Decision> {
+    const context = forOneMoreRun(this.#options.context);
+    const decision = await this.#unlessRefused(start, signal, () =>
+      this.#divide(earlier.inPlace(start), context, signal),
+    );
+    if (decision.answer !== 0) return decision;
+    this.#unconfirmed.delete(start.key);
+    this.#divided.set(start.key, earlier);
+    return decision;
   }
 
   /** Lets the framework run its tests itself if `run` throws NotDivided. */
@@ -420,16 +459,11 @@ export class ScriptRun implements AsyncDisposable {
     signal: AbortSignal,
   ): Promise<Decision> {
     const { context } = this.#options;
-    const { repetition: _, ...strategies } = context.settings.strategies;
-    const own: DispatchContext = {
-      ...context,
-      settings: { ...context.settings, strategies: { ...strategies, retries: 0 } },
-      coverage: { add: async () => undefined, replace: async () => undefined },
-    };
+    const own = forOneMoreRun(context);
     const mustPass = earlier.answer === 0;
     let previous = earlier.divided;
     let decision: Decision;
-    let retries = mustPass ? (strategies.retries ?? DEFAULT_STRATEGIES.retries) : 0;
+    let retries = mustPass ? (context.settings.strategies.retries ?? DEFAULT_STRATEGIES.retries) : 0;
     do {
       const again = previous.inPlace(start);
       const undone = previous;
@@ -439,7 +473,7 @@ export class ScriptRun implements AsyncDisposable {
       });
       await undone.release();
       previous = again;
-    } while (typeof decision.answer === 'number' && decision.answer !== 0 && (retries -= 1) >= 0);
+    } while (isFailure(decision) && (retries -= 1) >= 0);
     await previous.release();
     if (mustPass && decision.answer !== 0) {
       if (typeof decision.answer === 'number') this.#notify(`${this.#nameOf(start)} ${FAILED_LAST_RUN}`);
@@ -486,6 +520,24 @@ export class ScriptRun implements AsyncDisposable {
   #notify(text: string): void {
     this.#options.context.onEvent({ kind: 'notice', text });
   }
+}
+
+function isFailure({ answer }: Decision): boolean {
+  return typeof answer === 'number' && answer !== 0;
+}
+
+/** Returns the context for tests that have their results and coverage already, and run once more. */
+function forOneMoreRun(context: DispatchContext): DispatchContext {
+  const { repetition: _, ...strategies } = context.settings.strategies;
+  return {
+    ...context,
+    settings: { ...context.settings, strategies: { ...strategies, retries: 0 } },
+    coverage: { add: async () => undefined, replace: async () => undefined },
+  };
+}
+
+function withoutFiles(ran: FinishedStep): FinishedStep {
+  return ran.files ? { ...ran, files: { ...ran.files, written: [], deleted: [] } } : ran;
 }
 
 function whyNoFramework({ untouchedVariables: [variable] }: Script, hasFailedEarly: boolean): string {

@@ -25,7 +25,6 @@ import {
   isInScope,
   isOpaque,
   listFolderCommand,
-  type ListedEntry,
   type ProjectListing,
   parseListing,
   touchedFolders,
@@ -289,21 +288,9 @@ export class CopyWorkspace implements Workspace {
     this.#start = after;
   }
 
-  /** The files that `reset` restores. */
-  get startingFiles(): ProjectListing {
-    return this.#start;
-  }
-
-  /** Returns the starting files that the steps so far have changed or removed, also outside of the scope. */
+  /** Returns the files and folders that the steps so far have created, changed or removed, also outside of the scope. */
   changedPaths(): readonly string[] {
-    return differingPaths(this.#start, this.#current).filter((path) => this.#start.get(path)?.kind !== 'directory');
-  }
-
-  /** Returns the files that have appeared since the start. */
-  newPaths(): readonly string[] {
-    const isNew = ([path, { kind }]: readonly [string, ListedEntry]): boolean =>
-      kind !== 'directory' && !this.#start.has(path);
-    return Array.from(this.#current.entries().filter(isNew), ([path]) => path);
+    return [...differingPaths(this.#start, this.#current), ...differingPaths(this.#current, this.#start)];
   }
 
   async claim(from: number, to: number): Promise<number> {
