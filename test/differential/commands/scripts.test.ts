@@ -301,24 +301,41 @@ require('node:test')('a', () => require('node:assert')(had));`;
     const body = `const fs = require('node:fs'), had = fs.${check}; fs.${change};
 require('node:test')('a', () => require('node:assert')(had));`;
     const run = await runUnasked({ 'a.test.js': body, 'run.log': '', run: besideServer(': >built') }, 'sh run');
-    expect(run.cases, run.printed).toContain('a.test.js#a failed');
+    expect(run.printed).toContain('a has passed a retry, which does not count');
     expect(run.code).toBe(1);
     expect(run.log).not.toContain('deployed');
   });
 
   test.for([
-    ['once', '', ['began', 'deployed']],
-    ['again if the test has left a file', writing('left', ''), ['began', 'began', 'deployed']],
-  ] as const)('a script with a server and a flaky test runs %s', async ([, change, log]) => {
+    ['once', '', ['began', 'deployed'], ['a.test.js#a flaky']],
+    [
+      'again if the test has left a file',
+      writing('left', ''),
+      ['began', 'began', 'deployed'],
+      ['a.test.js#a passed', 'sh run#sh run flaky'],
+    ],
+  ] as const)('a script with a server and a flaky test runs %s', async ([, change, log, cases]) => {
     const body = `const fs = require('node:fs'), tried = process.env.SHARED + '/tried', had = fs.existsSync(tried);
 fs.writeFileSync(tried, ''); ${change}
 require('node:test')('a', () => require('node:assert')(had));`;
     for (const start of [runUnasked, runScript]) {
       const run = await start({ 'a.test.js': body, run: besideServer() }, 'sh run');
-      expect(run.cases, run.printed).toEqual(['a.test.js#a flaky']);
+      expect(run.cases, run.printed).toEqual(cases);
       expect(run.code).toBe(0);
       expect(start === runUnasked ? run.log : run.log.slice(-1)).toEqual(start === runUnasked ? log : ['deployed']);
     }
+  });
+
+  test('a script that starts again keeps the ids of its tests, although its arguments change', async () => {
+    const body = `const fs = require('node:fs'), had = fs.existsSync('golden'); fs.writeFileSync('golden', '');
+require('node:test')('a', () => require('node:assert')(had));`;
+    const script = besideServer().replace('--test', () => '--test --test-timeout=9999$$');
+    const run = await runScript({ 'a.test.js': body, run: script }, 'sh run');
+    expect(
+      run.cases.filter((one) => one.includes('a.test.js')),
+      run.printed,
+    ).toEqual(['a.test.js#a flaky']);
+    expect(run.code).toBe(1);
   });
 
   test('a test that always fails beside a server does not repeat the script', async () => {

@@ -28,8 +28,8 @@ const HIGHEST_EXIT_CODE = 255;
 /** The files from which pytest learns which tests to repeat. Without them, it runs all. */
 const LAST_FAILED = /\.pytest_cache\/v\/cache\/(?:lastfailed|stepwise)$/;
 
-/** The caches that every run of pytest writes. No test compares its result with them. */
-const PYTHON_CACHES = /(?:^|\/)(?:__pycache__|\.pytest_cache)(?:\/|$)/;
+/** What each run of pytest writes by itself. Tests can use the other files of its cache. */
+const PYTHON_CACHES = /(?:^|\/)(?:__pycache__(?:\/|$)|\.pytest_cache(?:\/[^/]+|\/v\/cache(?:\/.*)?)?$)/;
 
 /** The raw data of coverage tools. Unlike other files for which `isToolCachePath` holds, later steps read it. */
 const RAW_COVERAGE = /(?:^|\/)(?:\.coverage|\.nyc_output\/)|\.(?:gcda|profraw)$/;
@@ -96,14 +96,14 @@ export class DividedStart implements Entering {
   needsFirstWorker: boolean;
   /** The start as each worker that has run these tests has reported it. */
   readonly reported: FrameworkStart[] = [];
+  /** A path that has changed during the tests, and that their next run has found in that state. */
+  unrestored: string | undefined;
   readonly onUnrestored = (paths: readonly string[]): void => {
     const readsFailures = this.framework.installed?.includes('.pytest_cache') === true;
     const matters = (path: string): boolean => (LAST_FAILED.test(path) ? readsFailures : !PYTHON_CACHES.test(path));
-    this.#unrestored ??= paths.find(matters);
+    this.unrestored ??= paths.find(matters);
   };
   readonly #options: DividedStartOptions;
-  /** A file that was changed or created during the tests, and that a retry has found in that state. */
-  #unrestored: string | undefined;
   #highestExitCode = 1;
   /** Whether the latest batch in place has left out tests or cases, as a recheck does, and whether it has failed. */
   #lastBatch = { isPartial: false, hasFailed: false };
@@ -176,11 +176,16 @@ export class DividedStart implements Entering {
     }
   }
 
-  /** Returns why a test may have passed its retry only because of what its first attempt has left, if one may have. */
-  doubtAboutRetry(): string | undefined {
-    const flaky = this.#unrestored && this.scheduler?.report().cases.find(({ verdict }) => verdict === 'flaky');
-    if (!flaky) return undefined;
-    return `${flaky.name} has passed a retry, but ${this.#unrestored} had changed, and could not be restored beside the script's other processes`;
+  /**
+   * Fails the tests if one may have passed its retry only because of what its first attempt has left.
+   * @returns the reason, or null if their results stand
+   */
+  rejectDoubtfulRetry(): string | null {
+    const flaky = this.scheduler?.report().cases.find(({ verdict }) => verdict === 'flaky');
+    if (flaky === undefined || this.unrestored === undefined) return null;
+    const reason = describeDoubt(flaky.name, this.unrestored);
+    this.scheduler?.fail(flaky, reason);
+    return reason;
   }
 
   /** Returns the exit code of tests that have failed. Frameworks give higher codes to worse ends, such as a crash. */
@@ -286,6 +291,12 @@ export class DividedStart implements Entering {
   recordsOfFailures(): readonly string[] {
     return this.isInPlace ? [] : [...this.#changes.keys()].filter((path) => LAST_FAILED.test(path));
   }
+}
+
+/** Returns why the retry of a test or a framework does not count. */
+export function describeDoubt(name: string, unrestored: string): string {
+  const cause = `${unrestored} has changed, and cannot be restored beside the script's other processes`;
+  return `${name} has passed a retry, which does not count: ${cause}`;
 }
 
 /** Returns the folder in which changed files are attributed to the tests of a start. */

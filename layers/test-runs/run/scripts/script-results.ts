@@ -6,10 +6,7 @@ import { IGNORED_FAILURE } from '../frameworks/common/ignored-failures.ts';
 import type { ScriptRun } from './script-run.ts';
 
 type Cases = Pick<Report, 'cases' | 'batches'>;
-type Run = Pick<
-  ScriptRun,
-  'divided' | 'hasPassed' | 'hasNoTests' | 'hasTerminated' | 'mayHaveBrokenWorker' | 'hasDoubtedRetry'
->;
+type Run = Pick<ScriptRun, 'divided' | 'hasPassed' | 'hasNoTests' | 'hasTerminated' | 'mayHaveBrokenWorker'>;
 
 /** The tests of one divided start. */
 interface Part {
@@ -98,8 +95,7 @@ export class ScriptResults implements RunResults {
     const isRedundant = ({ test, name, pool, verdict }: CaseReport): boolean => {
       if (name !== test) return false;
       const run = this.#runs.get(pool);
-      const isRetryExplained = run !== undefined && (run.mayHaveBrokenWorker || run.hasDoubtedRetry);
-      const hasPassed = verdict === 'passed' || (verdict === 'flaky' && isRetryExplained);
+      const hasPassed = verdict === 'passed' || (verdict === 'flaky' && run?.mayHaveBrokenWorker === true);
       if (run?.divided.length) return hasPassed && !run.divided.every((one) => run.hasTerminated(one));
       return verdict === 'failed' && [...this.#runs.values()].every(({ hasNoTests }) => hasNoTests);
     };

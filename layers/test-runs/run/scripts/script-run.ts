@@ -14,7 +14,7 @@ import { isFailed } from '../frameworks/common/plugin-events.ts';
 import { hasConsent, needsList } from '../settings/settings.ts';
 import type { CopyWorkspace } from '../workers/copy-workspace.ts';
 import { type FinishedStep, type Slot, type StepControl, withMethods } from '../workers/workspace.ts';
-import { DividedStart, NoTests, scopeOf } from './divided-start.ts';
+import { describeDoubt, DividedStart, NoTests, scopeOf } from './divided-start.ts';
 import { InterceptedScript } from './intercepted-script.ts';
 import type { StartAnswer } from './hooks.ts';
 import { Labels } from './labels.ts';
@@ -68,17 +68,12 @@ export class ScriptRun implements AsyncDisposable {
   readonly isUndivided: Promise<void>;
   readonly #options: ScriptRunOptions;
   readonly #workers: ScriptWorkers;
-  readonly #labels = new Labels();
+  #labels = new Labels();
   /** The decision about each start, by its key. */
   readonly #decisions = new Map<string, Promise<Decision>>();
   readonly #divided = new Map<string, DividedStart>();
   /** The keys of the starts that the script has ended before their verdict. */
   readonly #terminated = new Set<string>();
-  /**
-   * The tests that have passed only in a retry which found the files of their failed attempt, by the keys of their
-   * starts. They count once they have passed in a further attempt of the script, which begins with a restored project.
-   */
-  readonly #unconfirmed = new Map<string, DividedStart>();
   readonly #becomesUndivided = Promise.withResolvers<void>();
   /**
    * Stops the tests of open starts. These tests outlive the loss of the first worker, but not the end of its script.
@@ -98,7 +93,10 @@ export class ScriptRun implements AsyncDisposable {
   /** Whether a framework that the script has started runs its tests itself. */
   #hasRefusals = false;
   #mayHaveBrokenWorker = false;
-  #hasDoubtedRetry = false;
+  /** Whether tests of the latest attempt have passed a retry that does not count, so that the script starts anew. */
+  #hasDoubtfulRetry = false;
+  /** Whether the first worker is the only one that is left. */
+  #isAlone = false;
 
   constructor(options: ScriptRunOptions) {
     const { context, framework, script, slots } = options;
@@ -135,11 +133,6 @@ export class ScriptRun implements AsyncDisposable {
   /** Whether a framework has failed to list its tests and then by itself, which may be the fault of the worker. */
   get mayHaveBrokenWorker(): boolean {
     return this.#mayHaveBrokenWorker;
-  }
-
-  /** Whether an attempt of the script has failed because a retry of its tests did not count. */
-  get hasDoubtedRetry(): boolean {
-    return this.#hasDoubtedRetry;
   }
 
   /** Wraps a slot, so that its worker is the first worker, which runs the script with its starts intercepted. */
@@ -180,6 +173,7 @@ export class ScriptRun implements AsyncDisposable {
       await writeFile(join(folder, 'command.exit'), `${this.#settledEnd.exitCode}\n`);
       return { ...this.#settledEnd, folder, root: copy.work };
     }
+    if (this.#hasDoubtfulRetry) await this.#forgetEarlierAttempt();
     const reached = new Set<string>();
     const script: InterceptedScript = new InterceptedScript(copy, (start, terminated) => {
       reached.add(start.key);
@@ -200,7 +194,7 @@ export class ScriptRun implements AsyncDisposable {
     const ending = await this.#endingOf(ran);
     this.#hasPassed = ending === 'passed';
     if (ending === 'stopped' || ending === 'failedItself') this.#hasFailedItself = true;
-    if (ending === 'failedByTests' && (await this.#reopenUnconfirmed())) return withoutFiles(ran);
+    if (ending === 'failedByTests' && this.#hasDoubtfulRetry) return withoutFiles(ran);
     // Only undivided tests are worth another attempt. The other steps count like a final check, which is not retried.
     const undivided = await this.#undividedCases(ran);
     const isSettled =
@@ -214,14 +208,18 @@ export class ScriptRun implements AsyncDisposable {
     return { ...result, ...(isSettled && { omitsSummary: true }) };
   }
 
-  /** Returns whether all failed starts are unconfirmed. If so, the next attempt runs their tests again. */
-  async #reopenUnconfirmed(): Promise<boolean> {
-    const failed: string[] = [];
-    for (const [key, decision] of this.#decisions) if (isFailure(await decision)) failed.push(key);
-    if (!failed.every((key) => this.#unconfirmed.has(key))) return false;
-    for (const key of failed) this.#decisions.delete(key);
-    this.#hasDoubtedRetry = true;
-    return true;
+  /** Makes the next attempt decide about all starts again. The assistants end, because their files have changed too. */
+  async #forgetEarlierAttempt(): Promise<void> {
+    await this.#dismissAssistants();
+    this.#hasDoubtfulRetry = false;
+    this.#labels = new Labels();
+    this.#decisions.clear();
+    this.#divided.clear();
+  }
+
+  async #dismissAssistants(): Promise<void> {
+    this.#isAlone = true;
+    await this.#workers[Symbol.asyncDispose]();
   }
 
   /**
@@ -292,7 +290,7 @@ export class ScriptRun implements AsyncDisposable {
       warnOfUnsplitCommand(this.#options.context, 'it');
       this.#state = 'whole';
     }
-    await this.#workers[Symbol.asyncDispose]();
+    await this.#dismissAssistants();
     this.#becomesUndivided.resolve();
   }
 
@@ -311,7 +309,7 @@ export class ScriptRun implements AsyncDisposable {
     else this.#terminated.delete(start.key);
     const { divided } = decision;
     if (divided !== undefined && script.intercepted.has(start.key)) {
-      if (!this.#unconfirmed.has(start.key) && this.#mustRepeat(divided, script))
+      if (this.#mustRepeat(divided, script))
         decision = await this.#record(start, this.#repeat({ ...decision, divided }, { script, start }, signal));
       else await script.remove(divided.recordsOfFailures());
       await divided.release();
@@ -328,8 +326,6 @@ export class ScriptRun implements AsyncDisposable {
   }
 
   async #decide(start: FrameworkStart, signal: AbortSignal): Promise<Decision> {
-    const unconfirmed = this.#unconfirmed.get(start.key);
-    if (unconfirmed !== undefined) return await this.#confirm(unconfirmed, start, signal);
     const { script } = this.#options;
     this.#expectSameOrder(start);
     this.#expectKnownFailures(start);
@@ -346,27 +342,17 @@ export class ScriptRun implements AsyncDisposable {
       const label = this.#divided.get(start.key)?.label ?? this.#labels.next(folder, text);
       const { context } = this.#options;
       const divided = new DividedStart({ start, framework, placement, runsAll, isLast, label, folder });
-      // The assistants have given up their slots.
-      divided.needsFirstWorker ||= this.#mayHaveBrokenWorker;
+      divided.needsFirstWorker ||= this.#isAlone;
       const decision = await this.#divide(divided, context, signal);
-      const doubt = decision.answer === 0 ? divided.doubtAboutRetry() : undefined;
-      if (doubt === undefined) return decision;
-      this.#notify(`${doubt}; the tests count as failed until they pass in a retry of the whole script`);
-      this.#unconfirmed.set(start.key, divided);
-      return { answer: divided.exitCodeOfFailure(), divided };
+      const doubt = decision.answer === 0 ? divided.rejectDoubtfulRetry() : null;
+      return doubt === null ? decision : this.#failInDoubt(divided, doubt);
     });
   }
 
-  /** Runs unconfirmed tests once, in a script that has started again. If they pass, their earlier results stand. */
-  async #confirm(earlier: DividedStart, start: FrameworkStart, signal: AbortSignal): Promise<Decision> {
-    const context = forOneMoreRun(this.#options.context);
-    const decision = await this.#unlessRefused(start, signal, () =>
-      this.#divide(earlier.inPlace(start), context, signal),
-    );
-    if (decision.answer !== 0) return decision;
-    this.#unconfirmed.delete(start.key);
-    this.#divided.set(start.key, earlier);
-    return decision;
+  #failInDoubt(divided: DividedStart, reason: string): Decision {
+    this.#hasDoubtfulRetry = true;
+    this.#notify(`${reason}; if the script fails, a retry starts it again`);
+    return { answer: divided.exitCodeOfFailure(), divided };
   }
 
   /** Lets the framework run its tests itself if `run` throws NotDivided. */
@@ -463,6 +449,7 @@ export class ScriptRun implements AsyncDisposable {
     const mustPass = earlier.answer === 0;
     let previous = earlier.divided;
     let decision: Decision;
+    let unrestored: string | undefined;
     let retries = mustPass ? (context.settings.strategies.retries ?? DEFAULT_STRATEGIES.retries) : 0;
     do {
       const again = previous.inPlace(start);
@@ -472,6 +459,7 @@ export class ScriptRun implements AsyncDisposable {
         return await this.#divide(again, own, signal);
       });
       await undone.release();
+      if (undone !== earlier.divided) unrestored ??= undone.unrestored;
       previous = again;
     } while (isFailure(decision) && (retries -= 1) >= 0);
     await previous.release();
@@ -480,7 +468,8 @@ export class ScriptRun implements AsyncDisposable {
       return decision;
     }
     this.#divided.set(start.key, earlier.divided);
-    return earlier;
+    if (unrestored === undefined) return earlier;
+    return this.#failInDoubt(earlier.divided, describeDoubt(this.#nameOf(start), unrestored));
   }
 
   async #divide(divided: DividedStart, context: DispatchContext, signal: AbortSignal): Promise<Decision> {
