@@ -20,6 +20,7 @@ import {
   DETECT_STAT,
   differingPaths,
   firstMismatch,
+  belongsToGit,
   commandsForPaths,
   inGroups,
   isInScope,
@@ -333,8 +334,8 @@ export class CopyWorkspace implements Workspace {
   #filesSince(before: ProjectListing, step: string): StepFiles {
     const after = this.#current;
     const isContent = (listing: ProjectListing) => (path: string) =>
-      listing.get(path)?.kind !== 'directory' && isInScope(path, this.#scope);
-    const changed = after === before ? [] : differingPaths(after, before);
+      listing.get(path)?.kind !== 'directory' && isInScope(path, this.#scope) && !belongsToGit(path);
+    const changed = after === before ? [] : differingPaths(after, before).filter((path) => !belongsToGit(path));
     return {
       project: posix.join(this.#host.work, PROJECT),
       out: posix.join(this.#host.work, step, 'out'),

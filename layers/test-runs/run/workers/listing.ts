@@ -7,8 +7,8 @@ import { quote } from '../../../../src/base/text.ts';
 
 /** The folders of dependencies, whose files are read-only links that several workers share. */
 export const SHARED_NAMES: readonly string[] = ['node_modules', 'site-packages'];
-/** These folders are listed without their contents. */
-const OPAQUE_NAMES = [...SHARED_NAMES, '.git'];
+/** A condition for `find` that selects the objects of git. New ones do no harm, and there can be very many. */
+const GIT_OBJECTS = `-name objects -path '*/.git/*' -type d`;
 /** These folders are not listed. Their tools notice changed sources, and Gradle's daemon keeps its files open. */
 const UNLISTED_NAMES = ['__pycache__', '.gradle'];
 /** The end of a record, and of the whole listing. No path contains it. */
@@ -37,7 +37,7 @@ export const DEFINE_LISTING = shellCode(readFileSync(new URL('./listing.sh', imp
 
 /** Returns a command that prints the listing of a folder. */
 export function listFolderCommand(folder: string): string {
-  const listed = `\\( ${foldersNamed(OPAQUE_NAMES)} -prune -o ! -name '' \\)`;
+  const listed = `\\( ${foldersNamed(SHARED_NAMES)} -prune -o ${GIT_OBJECTS} -prune -o ! -name '' \\)`;
   return `quorate_list_folder ${folder} ${foldersNamed(UNLISTED_NAMES)} -prune -o ${listed}`;
 }
 
@@ -103,7 +103,13 @@ export function isInScope(path: string, scope: string): boolean {
 
 /** Returns whether the path is a folder that is listed without its contents. */
 export function isOpaque(path: string, listing: ProjectListing): boolean {
-  return listing.get(path)?.kind === 'directory' && OPAQUE_NAMES.includes(posix.basename(path));
+  const name = posix.basename(path);
+  const hasOpaqueName = SHARED_NAMES.includes(name) || (name === 'objects' && belongsToGit(path));
+  return hasOpaqueName && listing.get(path)?.kind === 'directory';
+}
+
+export function belongsToGit(path: string): boolean {
+  return `/${path}`.includes('/.git/');
 }
 
 /** Returns commands that apply a program to any number of paths in a folder. */
