@@ -1,3 +1,4 @@
+import { execSync } from 'node:child_process';
 import { chmodSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
@@ -338,6 +339,15 @@ require('node:test')('a', () => require('node:assert')(had));`;
     expect(run.code).toBe(1);
   });
 
+  test('a script that cannot start again keeps the results of its tests', async () => {
+    const body = `const fs = require('node:fs'), had = fs.existsSync('golden'); fs.writeFileSync('golden', '');
+require('node:test')('a', () => require('node:assert')(had));`;
+    const run = await runUnasked({ 'a.test.js': body, run: besideServer('mkdir "$SHARED/db" || exit') }, 'sh run');
+    expect(run.cases, run.printed).toContain('a.test.js#a flaky');
+    expect(run.code).toBe(1);
+    expect(run.log).toEqual(['began', 'began']);
+  });
+
   test('a test that always fails beside a server does not repeat the script', async () => {
     const files = { 'a.test.js': writing('left', '') + nodeTests({ a: 'false' }), run: besideServer() };
     const run = await runUnasked(files, 'sh run');
@@ -416,6 +426,25 @@ def test_known(): assert 0`;
     const files = { 'test_a.py': tests, run: `${PYTHON} -m pytest && ${note('*.left')}` };
     const run = await runUnasked(files, 'sh run', ['--quarantine', known]);
     expect(run.log, run.printed).toEqual(['a.left b.left']);
+  });
+
+  test.for([
+    ['a step has staged', 'git diff --quiet || { git add -u; exit 1; }; node --test', ''],
+    ['a step has committed', 'git diff --quiet HEAD || { git commit -qam new; exit 1; }; node --test', ''],
+    ['a test has staged', 'node --test', 'git diff --quiet || { git add -u; exit 1; }'],
+  ])('a retry does not find what %s', async ([, step, inTest]) => {
+    const { path } = await projectFolder({
+      generated: 'old',
+      'a.test.js': `require('node:test')('a', () => require('node:child_process').execSync('${inTest || ':'}'));`,
+      run: `echo new >generated; ${step}`,
+    });
+    const start = 'git init -q && git config user.name a && git config user.email a@example.com';
+    execSync(`${start} && git add -A && git commit -qm old`, { cwd: path });
+    const env = { PATH: process.env['PATH'] ?? '' };
+    const run = await startHere(['test', '-C', path, '--local', '--no-history', '--', 'sh', 'run'], env).ended;
+    expect(run.stdout).toContain('3 of 3 runs failed');
+    expect(readFileSync(join(path, '.quorate-test/results.json'), 'utf8')).not.toContain('.git/');
+    expect(run.code).toBe(1);
   });
 
   test('a test that removes a repository does not pass without it', async () => {

@@ -173,9 +173,12 @@ export class ScriptRun implements AsyncDisposable {
       await writeFile(join(folder, 'command.exit'), `${this.#settledEnd.exitCode}\n`);
       return { ...this.#settledEnd, folder, root: copy.work };
     }
-    if (this.#hasDoubtfulRetry) await this.#forgetEarlierAttempt();
+    const startsAnew = this.#hasDoubtfulRetry;
+    if (startsAnew) await this.#forgetDecisions();
     const reached = new Set<string>();
     const script: InterceptedScript = new InterceptedScript(copy, (start, terminated) => {
+      // The earlier results stay in the report if the script now fails before its tests.
+      if (startsAnew && reached.size === 0) this.#divided.clear();
       reached.add(start.key);
       this.#answer(script, start, terminated).catch((error: unknown) => script.fail(error));
     });
@@ -209,12 +212,12 @@ export class ScriptRun implements AsyncDisposable {
   }
 
   /** Makes the next attempt decide about all starts again. The assistants end, because their files have changed too. */
-  async #forgetEarlierAttempt(): Promise<void> {
+  async #forgetDecisions(): Promise<void> {
+    await this.stopTests();
     await this.#dismissAssistants();
     this.#hasDoubtfulRetry = false;
     this.#labels = new Labels();
     this.#decisions.clear();
-    this.#divided.clear();
   }
 
   async #dismissAssistants(): Promise<void> {
