@@ -158,9 +158,7 @@ def test_a():
     };
     await expectAsAlone(files, `${PYTEST} --failed-first`, []);
     const beside = `sleep 600 & ${PYTEST} --failed-first; passed=$?; kill $!; [ $passed = 0 ]`;
-    const run = await runUnasked({ ...files, run: beside }, 'sh run');
-    expect(run.printed).toContain('test_b has passed a retry, which does not count');
-    expect(run.code).toBe(1);
+    await expectAsAlone(files, beside, []);
   });
 });
 

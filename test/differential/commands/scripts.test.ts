@@ -290,8 +290,13 @@ require('node:test')('a', () => require('node:assert')(had));`;
     expect(run.log).toEqual(['fresh', 'fresh', 'fresh', 'fresh']);
   });
 
-  const besideServer = (before = ':'): string =>
-    `${note('began')}; ${before}; sleep 600 & server=$!; node --test && ${note('deployed')}; code=$?; kill $server; exit $code`;
+  /** The server writes to its log whenever a test calls it. */
+  const besideServer = (before = ':'): string => `${note('began')}; ${before}
+rm -f ../in ../out; mkfifo ../in ../out
+while read -r call <../in; do echo "$call"; : >../out; done >server.log & server=$!
+echo ready >../in; cat ../out
+node --test && ${note('deployed')}; code=$?; kill $server; exit $code`;
+  const CALL = `require('node:child_process').execSync('echo call >../in; cat ../out');`;
 
   test.for([
     ['a new file', `existsSync('tmp.out')`, `writeFileSync('tmp.out', '')`],
@@ -301,7 +306,7 @@ require('node:test')('a', () => require('node:assert')(had));`;
   ])('a test that passes beside a server only because of %s that it has left fails', async ([, check, change]) => {
     const body = `const fs = require('node:fs'), had = fs.${check}; fs.${change};
 require('node:test')('a', () => require('node:assert')(had));`;
-    const run = await runUnasked({ 'a.test.js': body, 'run.log': '', run: besideServer(': >built') }, 'sh run');
+    const run = await runUnasked({ 'a.test.js': CALL + body, 'run.log': '', run: besideServer(': >built') }, 'sh run');
     expect(run.printed).toContain('a has passed a retry, which does not count');
     expect(run.code).toBe(1);
     expect(run.log).not.toContain('deployed');
@@ -320,7 +325,7 @@ require('node:test')('a', () => require('node:assert')(had));`;
 fs.writeFileSync(tried, ''); ${change}
 require('node:test')('a', () => require('node:assert')(had));`;
     for (const start of [runUnasked, runScript]) {
-      const run = await start({ 'a.test.js': body, run: besideServer() }, 'sh run');
+      const run = await start({ 'a.test.js': CALL + body, run: besideServer() }, 'sh run');
       expect(run.cases, run.printed).toEqual(cases);
       expect(run.code).toBe(0);
       expect(start === runUnasked ? run.log : run.log.slice(-1)).toEqual(start === runUnasked ? log : ['deployed']);
@@ -331,7 +336,7 @@ require('node:test')('a', () => require('node:assert')(had));`;
     const body = `const fs = require('node:fs'), had = fs.existsSync('golden'); fs.writeFileSync('golden', '');
 require('node:test')('a', () => require('node:assert')(had));`;
     const script = besideServer().replace('--test', () => '--test --test-timeout=9999$$');
-    const run = await runScript({ 'a.test.js': body, run: script }, 'sh run');
+    const run = await runScript({ 'a.test.js': CALL + body, run: script }, 'sh run');
     expect(
       run.cases.filter((one) => one.includes('a.test.js')),
       run.printed,
@@ -342,14 +347,34 @@ require('node:test')('a', () => require('node:assert')(had));`;
   test('a script that cannot start again keeps the results of its tests', async () => {
     const body = `const fs = require('node:fs'), had = fs.existsSync('golden'); fs.writeFileSync('golden', '');
 require('node:test')('a', () => require('node:assert')(had));`;
-    const run = await runUnasked({ 'a.test.js': body, run: besideServer('mkdir "$SHARED/db" || exit') }, 'sh run');
+    const run = await runUnasked(
+      { 'a.test.js': CALL + body, run: besideServer('mkdir "$SHARED/db" || exit') },
+      'sh run',
+    );
     expect(run.cases, run.printed).toContain('a.test.js#a flaky');
     expect(run.code).toBe(1);
     expect(run.log).toEqual(['began', 'began']);
   });
 
+  test('an idle server does not keep the project from being restored', async () => {
+    const body = `const fs = require('node:fs'), had = fs.existsSync('golden'); fs.writeFileSync('golden', '');
+require('node:test')('a', () => require('node:assert')(had));`;
+    const run = await runUnasked({ 'a.test.js': body, run: besideServer() }, 'sh run');
+    expect(run.cases, run.printed).toEqual(['a.test.js#a failed']);
+    expect(run.log).toEqual(['began']);
+  });
+
+  test('tests beside an idle server do not find what their listing has written', needs('mocha'), async () => {
+    const body = `const fs = require('node:fs'), had = fs.existsSync('golden'); fs.writeFileSync('golden', '');
+it('a', () => require('node:assert')(had));`;
+    const files = { 'test/a.js': body, run: besideServer().replace('node --test', 'mocha') };
+    const run = await runUnasked(files, 'sh run', ['--retries', '0']);
+    expect(run.code, run.printed).toBe(1);
+    expect(run.log).toEqual(['began']);
+  });
+
   test('a test that always fails beside a server does not repeat the script', async () => {
-    const files = { 'a.test.js': writing('left', '') + nodeTests({ a: 'false' }), run: besideServer() };
+    const files = { 'a.test.js': CALL + writing('left', '') + nodeTests({ a: 'false' }), run: besideServer() };
     const run = await runUnasked(files, 'sh run');
     expect(run.cases, run.printed).toEqual(['a.test.js#a failed']);
     expect(run.log).toEqual(['began']);

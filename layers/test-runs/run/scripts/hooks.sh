@@ -47,6 +47,16 @@ quorate_print_activity() {
   done <"$1/$2/callers" 2>/dev/null
 }
 
+# `quorate_print_neighbours STARTS PROJECT` prints the links of all processes that lead into the project, each with a
+# slash at its end. Then it prints what these processes and those of the script have read and written.
+quorate_print_neighbours() {
+  _links=$(printf '%s\n' /proc/[0-9]*/cwd /proc/[0-9]*/fd/* | QUOTING_STYLE=literal xargs ls -ld |
+    sed 's|$|/|' | grep -F -e " -> $2/")
+  printf '%s\n' "$_links"
+  { printf '%s\n' "$_links" && grep -lF "/$1" /proc/[0-9]*/environ; } |
+    sed -n 's|^[^/]*\(/proc/[0-9]*\)/.*|\1/io|p' | sort -u | xargs grep '' /dev/null
+} 2>/dev/null
+
 # `quorate_stop_left_processes STARTS ID` kills the processes that the steps in the place of a start have left.
 quorate_stop_left_processes() {
   for _file in "$1/$2"/group-*; do rm "$_file" && kill -KILL "-${_file##*-}"; done 2>/dev/null

@@ -66,6 +66,11 @@ export function printingActivity(starts: string, id: string): string {
   return `${FUNCTIONS}\nquorate_print_activity ${starts} ${quote(id)}`;
 }
 
+/** Returns a script whose output `parseNeighbours` reads. */
+export function printingNeighbours(starts: string, project: string): string {
+  return `${FUNCTIONS}\nquorate_print_neighbours ${starts} ${quote(project)}`;
+}
+
 /** Returns a script that answers a request. The script does not block if the process is gone. */
 export function answering(starts: string, id: string, answer: StartAnswer): string {
   const code = answer === RUN ? 1 : answer;

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { join, posix } from 'node:path';
 import { Readable } from 'node:stream';
 import type { TestStep } from '../frameworks/common/framework.ts';
 import { PROJECT } from '../project/project-files.ts';
@@ -13,10 +13,12 @@ import {
   answering,
   asStepOfStart,
   printingActivity,
+  printingNeighbours,
   printingRequests,
   stoppingLeftProcesses,
   withHooks,
 } from './hooks.ts';
+import { areUnaffected, type Neighbours, parseNeighbours } from './neighbours.ts';
 import { readStarts, type FrameworkStart } from './start.ts';
 
 export interface Entering {
@@ -24,8 +26,15 @@ export interface Entering {
   readonly scope: string;
   /** Whether all tests run here, so that the script must find what they leave. */
   readonly isInPlace: boolean;
-  /** Called with the changed paths that a reset leaves as they are. */
+  /** Called with the changed paths that a reset leaves as they are, except for the open files of other processes. */
   readonly onUnrestored: (paths: readonly string[]) => void;
+}
+
+interface OwnChanges {
+  /** Whether no other process can have made any of the changes. */
+  readonly isAlone: boolean;
+  /** The changed paths, without the files that another process had open for writing before the tests. */
+  readonly changed: readonly string[];
 }
 
 /** @param terminated aborts if the script ends the process of the start, as `timeout` does */
@@ -140,11 +149,9 @@ export class InterceptedScript {
       if (error instanceof WorkerLost) this.fail(error);
       throw error;
     };
-    const readActivity = (): Promise<Buffer> =>
-      this.#copy.runScript(printingActivity(this.#starts, start.id)).catch(failScriptIfLost);
     const stopLeftProcesses = (): Promise<Buffer> =>
       this.#copy.runScript(stoppingLeftProcesses(this.#starts, start.id)).catch(failScriptIfLost);
-    const activity = await readActivity();
+    const findOwnChanges = await this.#watchOthers(start).catch(failScriptIfLost);
     const location = { folder: start.folder ?? '.', scope };
     const branch = await this.#copy.branch(location, signal).catch(failScriptIfLost);
     const place = { starts: this.#starts, id: start.id, folder: location.folder };
@@ -166,11 +173,35 @@ export class InterceptedScript {
       async reset(stop) {
         // Tests that run again must not find the servers of their earlier run.
         if (isInPlace) await stopLeftProcesses();
-        // Nothing shows which changes are those of the tests, and undoing the others could hide a failure.
-        const isAlone = !start.hasNeighbours && activity.equals(await readActivity());
-        onUnrestored(branch.changedPaths().filter((path) => !(isAlone && isInScope(path, scope))));
+        const { isAlone, changed } = await findOwnChanges(branch.changedPaths()).catch(failScriptIfLost);
+        onUnrestored(changed.filter((path) => !(isAlone && isInScope(path, scope))));
         if (isAlone) await branch.reset(stop).catch(failScriptIfLost);
       },
     });
+  }
+
+  /**
+   * Begins to watch the script's other processes. The returned function tells whether the tests alone have made some
+   * changes. Only then may these be undone, because undoing those of another step could hide its failure.
+   */
+  async #watchOthers(start: FrameworkStart): Promise<(changed: readonly string[]) => Promise<OwnChanges>> {
+    if (!start.hasNeighbours) {
+      const readActivity = (): Promise<Buffer> => this.#copy.runScript(printingActivity(this.#starts, start.id));
+      const activity = await readActivity();
+      return async (changed) => ({ isAlone: activity.equals(await readActivity()), changed });
+    }
+    const before = await this.#readNeighbours();
+    return async (changed) => {
+      // Neither containers nor the finished batches of another start are among the neighbours.
+      const areAllKnown = start.engine === null && this.#intercepted.size === 1;
+      const isAlone = areAllKnown && areUnaffected(before, await this.#readNeighbours(), changed);
+      return { isAlone, changed: changed.filter((path) => !before.openFiles.has(path)) };
+    };
+  }
+
+  async #readNeighbours(): Promise<Neighbours> {
+    const project = posix.join(this.#copy.work, PROJECT);
+    const output = await this.#copy.runScript(printingNeighbours(this.#starts, project));
+    return parseNeighbours(output.toString(), project);
   }
 }

@@ -44,6 +44,8 @@ const LIST = listFolderCommand(PROJECT);
 const WAITING = '?';
 /** How much `mirror` copies. Further and larger files of a step arrive only at its end. */
 const MIRRORED = { files: 1000, fileBytes: 256 * 1024 * 1024 };
+/** Grows whenever files get their earlier content and time back, which builds outside of the project cannot notice. */
+const RESTORED_FILE = 'restored';
 const UNCHANGED = 'unchanged';
 /**
  * Matches the files outside of the shared folders that may name the work folder. `reset` corrects paths only when
@@ -279,6 +281,7 @@ export class CopyWorkspace implements Workspace {
             correctionScript(this.#copy.files),
           ]
         : []),
+      ...(byOrigin.size > 0 ? [`printf . >>${RESTORED_FILE}`] : []),
       // Make would take a folder with a new time for a target that is up to date.
       ...[...start].flatMap(([path, entry]) => (touched.has(path) ? datingCommand(`${PROJECT}/${path}`, entry) : [])),
     ];

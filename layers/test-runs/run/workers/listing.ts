@@ -7,8 +7,8 @@ import { quote } from '../../../../src/base/text.ts';
 
 /** The folders of dependencies, whose files are read-only links that several workers share. */
 export const SHARED_NAMES: readonly string[] = ['node_modules', 'site-packages'];
-/** A condition for `find` that selects the objects of git. New ones do no harm, and there can be very many. */
-const GIT_OBJECTS = `-name objects -path '*/.git/*' -type d`;
+/** A condition for `find` that selects the objects of the project's repository. New ones do no harm, and there can be very many. */
+const GIT_OBJECTS = `-name objects -path './.git/*' -type d`;
 /** These folders are not listed. Their tools notice changed sources, and Gradle's daemon keeps its files open. */
 const UNLISTED_NAMES = ['__pycache__', '.gradle'];
 /** The end of a record, and of the whole listing. No path contains it. */
@@ -104,7 +104,7 @@ export function isInScope(path: string, scope: string): boolean {
 /** Returns whether the path is a folder that is listed without its contents. */
 export function isOpaque(path: string, listing: ProjectListing): boolean {
   const name = posix.basename(path);
-  const hasOpaqueName = SHARED_NAMES.includes(name) || (name === 'objects' && belongsToGit(path));
+  const hasOpaqueName = SHARED_NAMES.includes(name) || (name === 'objects' && path.startsWith('.git/'));
   return hasOpaqueName && listing.get(path)?.kind === 'directory';
 }
 

@@ -116,16 +116,17 @@ quorate_remove_own_output() {
 }
 
 # `quorate_use_target` prepares the chosen target folder. Cargo compares only the times of the project's own files,
-# which say nothing in a copy. All that other workers have compiled is therefore made older than any source. Crates from
-# registries and git stay valid, since versions identify them.
+# which say nothing in a copy. All that was compiled by other workers, or before files were restored, is therefore made
+# older than any source. Crates from registries and git stay valid, since versions identify them.
 #
 # The usual folder becomes a link, because tests may write to it, or start programs in it.
 quorate_use_target() {
-  if [ "$(cat "$_work/cargo-target" 2>/dev/null)" != "$_target" ]; then
+  _state="$_target $(cat "$_work/restored" 2>/dev/null)"
+  if [ "$(cat "$_work/cargo-target" 2>/dev/null)" != "$_state" ]; then
     [ "$_target" = "$_copy" ] || quorate_remove_own_output
     mkdir -p "$_target" || exit
     TZ=UTC find "$_target" -type f -exec touch -t 197001010000 {} + || exit
-    printf %s "$_target" >"$_work/cargo-target"
+    printf %s "$_state" >"$_work/cargo-target"
   fi
   export CARGO_TARGET_DIR="$_target" CARGO_BUILD_BUILD_DIR="$_target" CARGO_INCREMENTAL=0
   [ -z "$_usual" ] || { mkdir -p "${_usual%/*}" && ln -sfn "$_target" "$_usual"; } || exit
