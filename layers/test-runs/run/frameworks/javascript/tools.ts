@@ -76,8 +76,8 @@ export async function detectVitest(request: FrameworkRequest): Promise<Framework
 }
 
 /**
- * Returns the framework for mocha, or null for any other command. It has no `select`, so only one worker lists, because
- * loading the files may open a port.
+ * Returns the framework for mocha, or null for any other command. Only one worker may list, because loading the files
+ * may open a port. So it has `select` only if one process runs all tests.
  */
 export async function detectMocha(request: FrameworkRequest): Promise<Framework | null> {
   const found = findNodeTool(request, 'mocha', UNDIVIDED.mocha);
@@ -88,6 +88,7 @@ export async function detectMocha(request: FrameworkRequest): Promise<Framework 
     name: 'mocha',
     startupMs: 400,
     exitsWithFailureCount: true,
+    ...(request.runsAll === true && !found.isWrapped && { select: selectionOf }),
     ...pluginSteps({ split: request.split, options: optionsOf(request), list }),
   };
 }

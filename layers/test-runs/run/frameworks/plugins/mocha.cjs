@@ -29,7 +29,7 @@ function entriesOf(runner) {
   return [...tests, ...runner.suite.suites.filter((suite) => runner.grepTotal(suite) > 0)];
 }
 
-/** @type {(runner: Runner, options: Record<string, any>, version: string) => never} */
+/** @type {(runner: Runner, options: Record<string, any>, version: string) => void} */
 function list(runner, { exit, parallel, passOnFailingTestSuite, file = [], reporter, globalTeardown = [] }, version) {
   const ids = [...new Set(entriesOf(runner).map(idOf))];
   batch.requireVersion('mocha', version, '3', '13');
@@ -58,7 +58,6 @@ function list(runner, { exit, parallel, passOnFailingTestSuite, file = [], repor
   if (runner.suite.bail()) batch.limitFailures(1);
   const files = ids.map((id) => ({ id, suite: id }));
   batch.listFiles(files, serial, { sharesProcess: true });
-  return batch.endListing();
 }
 
 /** @param {Runner} runner */
@@ -171,7 +170,11 @@ exports.install = (main, detach) => {
     Mocha.Runner.prototype.emit = function (event, ...rest) {
       if (event === 'start' && this.suite === suite) {
         Mocha.Runner.prototype.emit = emit;
-        if (batch.isListing()) list(this, options, main.require('../package.json').version);
+        if (batch.isListing()) {
+          list(this, options, main.require('../package.json').version);
+          // A listing has skipped the global setup, so it cannot go on to run tests that need one.
+          if (options.globalSetup?.length || !batch.awaitSelection()) batch.endListing();
+        }
         if (batch.tests) select(this);
         new Observer(this);
       }

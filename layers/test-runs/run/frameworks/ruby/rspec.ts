@@ -58,6 +58,8 @@ export async function detectRSpec(request: FrameworkRequest): Promise<Framework 
       return isOneUnit ? tests.map((test) => ({ ...test, unit: 'all files' })) : tests;
     },
     configured: () => ({ notices }),
+    // One process that runs all tests loads their files only once, as it does alone.
+    ...(request.runsAll === true && { select: (tests) => batchFile(tests).batch }),
     run: (tests) => ({ script, files: { ...PLUGIN, ...batchFile(tests) } }),
     readResults,
   };

@@ -193,29 +193,29 @@ module QuorateRSpec
     def run_specs(groups)
       selected = groups.reject { |group| group.descendant_filtered_examples.empty? }
       files = selected.group_by { |group| QuorateRSpec.file_of(group) }
-      return list(files.keys) unless QuorateStep::BATCH
+      batch = QuorateStep::BATCH || list(files.keys)
+      return 0 if batch.empty?
 
       RSpec.configuration.reporter.register_listener(LISTENER, *Listener::NOTIFICATIONS)
       [$stdout, $stderr].each { |stream| stream.singleton_class.prepend(Stream) }
-      super(parts_of_batch(selected, files))
+      super(parts_of_batch(selected, files.slice(*batch)))
     end
 
     private
 
     # Returns the groups of the batch in the order of RSpec, which may alternate between files.
-    def parts_of_batch(groups, files)
-      wanted = files.slice(*QuorateStep::BATCH)
+    def parts_of_batch(groups, wanted)
       groups.flat_map do |group|
         file = QuorateRSpec.file_of(group)
         wanted.key?(file) ? [FilePart.new(file, group, group.equal?(wanted[file].last))] : []
       end
     end
 
-    # Lists the files, and returns the exit code.
+    # Lists the files, and waits for those that this process is to run, if any.
     def list(files)
       reason = files.empty? ? 'it selects no examples' : QuorateRSpec.reason_to_run_whole
       QuorateStep.list(files, reason ? [reason] : [QuorateRSpec.reason_to_stay_together, 'together'])
-      0
+      reason ? [] : QuorateStep.input('selection').to_s.split("\n")
     end
   end
 
