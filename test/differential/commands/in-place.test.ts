@@ -405,6 +405,39 @@ require('node:test')('a', () => require('node:assert')(!isFirst));`;
   expect(run.log, run.printed).toEqual(['error']);
 });
 
+test('mocha loads its files once', needs('mocha'), async () => {
+  const noting = `require('node:fs').appendFileSync(process.env.SHARED + '/log', 'loaded\\n');`;
+  await expectAsAlone({ 'test/a.js': `${noting} it('a', () => {});`, 'test/b.js': `it('b', () => {});` }, 'mocha');
+});
+
+test('the global setup of mocha runs before its tests', needs('mocha'), async () => {
+  const files = {
+    'setup.js': 'exports.mochaGlobalSetup = () => { globalThis.isReady = true; };',
+    'test/a.js': `it('a', () => require('node:assert')(globalThis.isReady));`,
+  };
+  await expectAsAlone(files, 'mocha --require ./setup.js');
+});
+
+test('RSpec loads its files once', needs('rspec'), async () => {
+  const noting = `File.write(ENV['SHARED'] + '/log', "loaded\\n", mode: 'a')`;
+  const spec = `describe('a') { it('b') {} }`;
+  await expectAsAlone({ 'spec/a_spec.rb': `${noting}\n${spec}`, 'spec/b_spec.rb': spec }, 'rspec');
+});
+
+test('a retry does not erase an empty file that a silent server has created', needs('python'), async () => {
+  const server = `import os, socket
+listener = socket.socket(socket.AF_UNIX); listener.bind(os.environ['SHARED'] + '/socket'); listener.listen()
+open(os.environ['SHARED'] + '/ready', 'w').close()
+while True:
+    client, _ = listener.accept(); open('violation', 'w').close(); client.close()`;
+  const failingOnce = `const { SHARED } = process.env, isFirst = require('node:fs').mkdirSync(SHARED + '/tried', { recursive: true });
+if (isFirst) require('node:net').connect(SHARED + '/socket').on('close', () => process.exit(1)).resume();`;
+  const script = `${PYTHON} server.py & until [ -e "$SHARED/ready" ]; do sleep 0.1; done
+node --test; kill $!; ls violation >>${LOG}`;
+  const run = await runUnasked({ 'server.py': server, 'a.test.js': failingOnce, run: script }, 'sh run');
+  expect(run.log, run.printed).toEqual(['violation']);
+});
+
 test.runIf(existsSync('/usr/bin/time'))('`time -o` measures the tests', async () => {
   const files = { 'a.test.js': 'Buffer.alloc(300e6, 1);' };
   await expectAsAlone(files, '/usr/bin/time -f %M -o kb node --test; [ $(cat kb) -lt 200000 ]');

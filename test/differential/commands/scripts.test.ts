@@ -368,9 +368,21 @@ require('node:test')('a', () => require('node:assert')(had));`;
     const body = `const fs = require('node:fs'), had = fs.existsSync('golden'); fs.writeFileSync('golden', '');
 it('a', () => require('node:assert')(had));`;
     const files = { 'test/a.js': body, run: besideServer().replace('node --test', 'mocha') };
-    const run = await runUnasked(files, 'sh run', ['--retries', '0']);
-    expect(run.code, run.printed).toBe(1);
+    const run = await runUnasked(files, 'sh run', ['--retries', '0', '--filter', 'a.js']);
+    expect(run.cases, run.printed).toEqual(['test/a.js#a failed']);
     expect(run.log).toEqual(['began']);
+  });
+
+  test('a retry on another worker counts, although both have changed their files', async () => {
+    const body = `${CALL}${writing('left', '')}${nodeTests({ a: "process.env.QUORATE_TEST_WORKER !== '1'" })}`;
+    const script = besideServer().replace(/node --test .*/, `trap "kill $server" EXIT\nnode --test`);
+    const run = await runScript(
+      { ...MEETING, 'c.test.js': body, 'd.test.js': body, 'e.test.js': body, run: script },
+      'sh run',
+    );
+    expect(run.printed).not.toContain('does not count');
+    // The last complete run is always on the first worker.
+    expect(run.printed).toContain('has passed, but failed when it ran again');
   });
 
   test('a test that always fails beside a server does not repeat the script', async () => {

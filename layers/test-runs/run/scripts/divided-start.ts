@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { posix } from 'node:path';
+import type { CaseReport } from '../../../../src/testing/report.ts';
 import type { Scheduler } from '../../../../src/testing/scheduler.ts';
 import type { Test } from '../../../../src/testing/test.ts';
 import { type DispatchContext, dispatchTests } from '../dispatch/dispatch-tests.ts';
@@ -98,12 +99,14 @@ export class DividedStart implements Entering {
   readonly reported: FrameworkStart[] = [];
   /** A path that has changed during the tests, and that their next run has found in that state. */
   unrestored: string | undefined;
+  readonly haveTestsRun = (): boolean => this.#haveTestsRun;
   readonly onUnrestored = (paths: readonly string[]): void => {
     const readsFailures = this.framework.installed?.includes('.pytest_cache') === true;
     const matters = (path: string): boolean => (LAST_FAILED.test(path) ? readsFailures : !PYTHON_CACHES.test(path));
     this.unrestored ??= paths.find(matters);
   };
   readonly #options: DividedStartOptions;
+  #haveTestsRun = false;
   #highestExitCode = 1;
   /** Whether the latest batch in place has left out tests or cases, as a recheck does, and whether it has failed. */
   #lastBatch = { isPartial: false, hasFailed: false };
@@ -140,6 +143,7 @@ export class DividedStart implements Entering {
     const { label, folder } = this.#options;
     const onEvent: TestRunListener = (event) => {
       if (event.kind === 'listed') this.units = new Set(event.tests.map(({ id, unit }) => unit ?? id)).size;
+      if (event.kind === 'batchEnded') this.#haveTestsRun = true;
       if (event.kind === 'batchEnded' && event.failures.length > 0) this.hasFailure = true;
       context.onEvent(event);
     };
@@ -181,10 +185,17 @@ export class DividedStart implements Entering {
    * @returns the reason, or null if their results stand
    */
   rejectDoubtfulRetry(): string | null {
-    const flaky = this.scheduler?.report().cases.find(({ verdict }) => verdict === 'flaky');
-    if (flaky === undefined || this.unrestored === undefined) return null;
+    if (this.scheduler === null || this.unrestored === undefined) return null;
+    const { cases, batches } = this.scheduler.report();
+    const hasPassedWhereItFailed = ({ attempts }: CaseReport): boolean => {
+      const workersWith = (wanted: string): Set<string | undefined> =>
+        new Set(attempts.filter(({ status }) => status === wanted).map(({ batch }) => batches[batch]?.worker));
+      return workersWith('passed').isSubsetOf(workersWith('failed'));
+    };
+    const flaky = cases.find((one) => one.verdict === 'flaky' && hasPassedWhereItFailed(one));
+    if (flaky === undefined) return null;
     const reason = describeDoubt(flaky.name, this.unrestored);
-    this.scheduler?.fail(flaky, reason);
+    this.scheduler.fail(flaky, reason);
     return reason;
   }
 

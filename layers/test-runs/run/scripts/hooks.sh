@@ -48,13 +48,20 @@ quorate_print_activity() {
 }
 
 # `quorate_print_neighbours STARTS PROJECT` prints the links of all processes that lead into the project, each with a
-# slash at its end. Then it prints what these processes and those of the script have read and written.
+# slash at its end. Then it prints the counters of these processes, of those of the script, and of their children.
 quorate_print_neighbours() {
-  _links=$(printf '%s\n' /proc/[0-9]*/cwd /proc/[0-9]*/fd/* | QUOTING_STYLE=literal xargs ls -ld |
+  _links=$(printf '%s\n' /proc/[0-9]*/cwd /proc/[0-9]*/fd/* | QUOTING_STYLE=literal LC_ALL=C.UTF-8 xargs ls -ld |
     sed 's|$|/|' | grep -F -e " -> $2/")
   printf '%s\n' "$_links"
   { printf '%s\n' "$_links" && grep -lF "/$1" /proc/[0-9]*/environ; } |
-    sed -n 's|^[^/]*\(/proc/[0-9]*\)/.*|\1/io|p' | sort -u | xargs grep '' /dev/null
+    sed -n 's|^[^/]*/proc/\([0-9]*\)/.*|\1|p' | sort -u | while read -r _parent; do
+    # A child of another user shows neither its links nor its variables.
+    # shellcheck disable=SC2013 # The files have numbers with blanks between them.
+    for _process in "$_parent" $(cat "/proc/$_parent"/task/*/children); do
+      grep -H '' "/proc/$_process/io" || echo unknown
+      grep -H ctxt_switches "/proc/$_process"/task/*/status
+    done
+  done
 } 2>/dev/null
 
 # `quorate_stop_left_processes STARTS ID` kills the processes that the steps in the place of a start have left.

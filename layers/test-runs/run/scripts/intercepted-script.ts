@@ -18,7 +18,7 @@ import {
   stoppingLeftProcesses,
   withHooks,
 } from './hooks.ts';
-import { areUnaffected, type Neighbours, parseNeighbours } from './neighbours.ts';
+import { type Neighbours, parseNeighbours, wereIdle } from './neighbours.ts';
 import { readStarts, type FrameworkStart } from './start.ts';
 
 export interface Entering {
@@ -26,6 +26,8 @@ export interface Entering {
   readonly scope: string;
   /** Whether all tests run here, so that the script must find what they leave. */
   readonly isInPlace: boolean;
+  /** Returns whether a batch has run, so that the steps so far were not only listings. */
+  readonly haveTestsRun: () => boolean;
   /** Called with the changed paths that a reset leaves as they are, except for the open files of other processes. */
   readonly onUnrestored: (paths: readonly string[]) => void;
 }
@@ -142,7 +144,7 @@ export class InterceptedScript {
    */
   async enter(
     start: FrameworkStart,
-    { scope, isInPlace, onUnrestored }: Entering,
+    { scope, isInPlace, haveTestsRun, onUnrestored }: Entering,
     signal: AbortSignal,
   ): Promise<Workspace> {
     const failScriptIfLost = (error: unknown): never => {
@@ -151,7 +153,7 @@ export class InterceptedScript {
     };
     const stopLeftProcesses = (): Promise<Buffer> =>
       this.#copy.runScript(stoppingLeftProcesses(this.#starts, start.id)).catch(failScriptIfLost);
-    const findOwnChanges = await this.#watchOthers(start).catch(failScriptIfLost);
+    const findOwnChanges = await this.#watchOthers(start, haveTestsRun).catch(failScriptIfLost);
     const location = { folder: start.folder ?? '.', scope };
     const branch = await this.#copy.branch(location, signal).catch(failScriptIfLost);
     const place = { starts: this.#starts, id: start.id, folder: location.folder };
@@ -184,7 +186,10 @@ export class InterceptedScript {
    * Begins to watch the script's other processes. The returned function tells whether the tests alone have made some
    * changes. Only then may these be undone, because undoing those of another step could hide its failure.
    */
-  async #watchOthers(start: FrameworkStart): Promise<(changed: readonly string[]) => Promise<OwnChanges>> {
+  async #watchOthers(
+    start: FrameworkStart,
+    haveTestsRun: Entering['haveTestsRun'],
+  ): Promise<(changed: readonly string[]) => Promise<OwnChanges>> {
     if (!start.hasNeighbours) {
       const readActivity = (): Promise<Buffer> => this.#copy.runScript(printingActivity(this.#starts, start.id));
       const activity = await readActivity();
@@ -194,7 +199,10 @@ export class InterceptedScript {
     return async (changed) => {
       // Neither containers nor the finished batches of another start are among the neighbours.
       const areAllKnown = start.engine === null && this.#intercepted.size === 1;
-      const isAlone = areAllKnown && areUnaffected(before, await this.#readNeighbours(), changed);
+      const after = await this.#readNeighbours();
+      // Restoring a file would take it away from a process that has it open.
+      const isShared = changed.some((path) => after.openFiles.has(path));
+      const isAlone = areAllKnown && !isShared && wereIdle(before, after, haveTestsRun());
       return { isAlone, changed: changed.filter((path) => !before.openFiles.has(path)) };
     };
   }

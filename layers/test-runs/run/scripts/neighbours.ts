@@ -3,8 +3,10 @@
 
 /** What the neighbours of a start have done until one moment. */
 export interface Neighbours {
-  /** Names each process with the amounts that it has read and written. It is empty if the system does not count them. */
-  readonly activity: string;
+  /** Names each process with the amounts that it has read and written. It is null if some are not known. */
+  readonly transfers: string | null;
+  /** Names each thread with the number of times that it has run. */
+  readonly wakeups: string;
   /** The files of the project that they have open for writing, such as logs and databases. */
   readonly openFiles: ReadonlySet<string>;
 }
@@ -17,14 +19,20 @@ export function parseNeighbours(output: string, project: string): Neighbours {
   const lines = output.split('\n');
   const arrow = ` -> ${project}/`;
   const writable = lines.filter((line) => /^l.w/.test(line) && line.includes(arrow));
+  const transfers = lines.filter((line) => /^\/proc\/\d+\/io:/.test(line));
   return {
-    activity: lines.filter((line) => line.startsWith('/proc/')).join('\n'),
+    transfers: transfers.length === 0 || lines.includes('unknown') ? null : transfers.join('\n'),
+    wakeups: lines.filter((line) => /^\/proc\/\d+\/task\//.test(line)).join('\n'),
     openFiles: new Set(writable.map((line) => line.slice(line.indexOf(arrow) + arrow.length, -1))),
   };
 }
 
-/** Returns whether changed files can be restored without undoing the work of a neighbour, or taking away its file. */
-export function areUnaffected(before: Neighbours, after: Neighbours, changed: readonly string[]): boolean {
-  const wereIdle = before.activity !== '' && before.activity === after.activity;
-  return wereIdle && !changed.some((path) => after.openFiles.has(path));
+/**
+ * Returns whether the neighbours have changed no file between two moments.
+ * @param haveTestsRun whether a server may have had requests. It can then have created, renamed or removed files, which
+ * does not count as a transfer. Otherwise it is idle even if its timers have woken it.
+ */
+export function wereIdle(before: Neighbours, after: Neighbours, haveTestsRun: boolean): boolean {
+  if (before.transfers === null || before.transfers !== after.transfers) return false;
+  return !haveTestsRun || before.wakeups === after.wakeups;
 }
