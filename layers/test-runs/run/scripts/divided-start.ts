@@ -181,18 +181,17 @@ export class DividedStart implements Entering {
   }
 
   /**
-   * Fails the tests if one may have passed its retry only because of what its first attempt has left.
+   * Fails the tests if one may have passed its retry only because of what a failed batch has left on its worker.
    * @returns the reason, or null if their results stand
    */
   rejectDoubtfulRetry(): string | null {
     if (this.scheduler === null || this.unrestored === undefined) return null;
     const { cases, batches } = this.scheduler.report();
-    const hasPassedWhereItFailed = ({ attempts }: CaseReport): boolean => {
-      const workersWith = (wanted: string): Set<string | undefined> =>
-        new Set(attempts.filter(({ status }) => status === wanted).map(({ batch }) => batches[batch]?.worker));
-      return workersWith('passed').isSubsetOf(workersWith('failed'));
-    };
-    const flaky = cases.find((one) => one.verdict === 'flaky' && hasPassedWhereItFailed(one));
+    const followsFailure = (batch: number): boolean =>
+      batches.slice(0, batch).some(({ worker, failed }) => failed > 0 && worker === batches[batch]?.worker);
+    const isDoubtful = ({ verdict, attempts }: CaseReport): boolean =>
+      verdict === 'flaky' && attempts.every(({ status, batch }) => status !== 'passed' || followsFailure(batch));
+    const flaky = cases.find(isDoubtful);
     if (flaky === undefined) return null;
     const reason = describeDoubt(flaky.name, this.unrestored);
     this.scheduler.fail(flaky, reason);

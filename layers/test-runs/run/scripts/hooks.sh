@@ -58,7 +58,7 @@ quorate_print_neighbours() {
     # A child of another user shows neither its links nor its variables.
     # shellcheck disable=SC2013 # The files have numbers with blanks between them.
     for _process in "$_parent" $(cat "/proc/$_parent"/task/*/children); do
-      grep -H '' "/proc/$_process/io" || echo unknown
+      grep -H '' "/proc/$_process/io" || grep -q '^State:.Z' "/proc/$_process/status" || echo unknown
       grep -H ctxt_switches "/proc/$_process"/task/*/status
     done
   done
