@@ -5,7 +5,8 @@
 /** @import { CaseResult } from '../../../../../src/testing/test.ts' */
 /** @typedef {Pick<Suite, 'file' | 'parent' | 'fullTitle'>} Entry a test, hook or suite */
 
-const { basename, resolve } = require('node:path');
+const { rmSync, writeFileSync } = require('node:fs');
+const { basename, join, resolve } = require('node:path');
 const { inspect } = require('node:util');
 const batch = require('./batch.cjs');
 
@@ -58,6 +59,22 @@ function list(runner, { exit, parallel, passOnFailingTestSuite, file = [], repor
   if (runner.suite.bail()) batch.limitFailures(1);
   const files = ids.map((id) => ({ id, suite: id }));
   batch.listFiles(files, serial, { sharesProcess: true });
+}
+
+/**
+ * Tells preload.cjs that further processes belong to the tests. Their files are loaded before our variables are
+ * removed, so they may start another framework with a copy of those.
+ */
+function markAsRunning() {
+  const mark = join(__dirname, '../running');
+  writeFileSync(mark, '');
+  process.on('exit', () => {
+    try {
+      rmSync(mark);
+    } catch {
+      // A test may have replaced the file system or changed the user, which must not fail the run.
+    }
+  });
 }
 
 /** @param {Runner} runner */
@@ -175,7 +192,10 @@ exports.install = (main, detach) => {
           // A listing has skipped the global setup, so it cannot go on to run tests that need one.
           if (options.globalSetup?.length || !batch.awaitSelection()) batch.endListing();
         }
-        if (batch.tests) select(this);
+        if (batch.tests) {
+          markAsRunning();
+          select(this);
+        }
         new Observer(this);
       }
       return emit.call(this, event, ...rest);

@@ -24,7 +24,7 @@ function detach() {
 
 /** @param {string} main the real path of the main module */
 function attach(main) {
-  if (env.NODE_TEST_CONTEXT) detach();
+  if (env.NODE_TEST_CONTEXT || existsSync(join(__dirname, '../running'))) detach();
   else if (main.endsWith('/vitest/vitest.mjs')) {
     detach();
     void import('./vitest-reporter.mjs').then((plugin) => plugin.install(dirname(main)));

@@ -6,6 +6,8 @@ require_relative 'quorate_step'
 # remarks of ../../../dispatch/remarks.ts.
 module QuorateRSpec
   REMARKS = File.open(File.join(QuorateStep::OUT, 'remarks.jsonl'), 'ab').tap { |file| file.sync = true }
+  # This file exists while the examples of a batch run.
+  RUNNING = File.join(QuorateStep::IN, 'running')
   # RSpec sends these to its listeners after the last example.
   LAST_NOTIFICATIONS = %i[stop start_dump dump_pending dump_failures deprecation_summary dump_summary seed close].freeze
   EXAMPLE_NOTIFICATIONS =
@@ -198,10 +200,18 @@ module QuorateRSpec
 
       RSpec.configuration.reporter.register_listener(LISTENER, *Listener::NOTIFICATIONS)
       [$stdout, $stderr].each { |stream| stream.singleton_class.prepend(Stream) }
-      super(parts_of_batch(selected, files.slice(*batch)))
+      while_running { super(parts_of_batch(selected, files.slice(*batch))) }
     end
 
     private
+
+    def while_running
+      File.write(RUNNING, '')
+      yield
+    ensure
+      # A test may have replaced the file system, or changed the user.
+      File.delete(RUNNING) if File.exist?(RUNNING) && File.writable?(QuorateStep::IN)
+    end
 
     # Returns the groups of the batch in the order of RSpec, which may alternate between files.
     def parts_of_batch(groups, wanted)
@@ -231,8 +241,12 @@ module QuorateRSpec
   end
 end
 
-# An RSpec that a test starts must not load this file.
+# An RSpec that a test starts must run by itself. It still loads this file if Bundler has restored the first variables.
 if ENV.key?('QUORATE_TEST_SPEC_OPTS')
   ENV['SPEC_OPTS'] = ENV.delete('QUORATE_TEST_SPEC_OPTS').yield_self { |options| options unless options.empty? }
 end
-QuorateStep::WHOLE ? QuorateRSpec::Observer.install : RSpec::Core::Runner.prepend(QuorateRSpec::Runner)
+if QuorateStep::WHOLE
+  QuorateRSpec::Observer.install
+elsif !File.exist?(QuorateRSpec::RUNNING)
+  RSpec::Core::Runner.prepend(QuorateRSpec::Runner)
+end
