@@ -2,6 +2,7 @@
 
 import { describe, expect, test } from 'vitest';
 import { needs } from '../../support/needs/needs.ts';
+import { PYTHON } from '../../support/needs/tools-folder.ts';
 import { runUnasked } from './run-script.ts';
 
 const rspecFiles = (passes: boolean) => ({
@@ -32,7 +33,54 @@ describe.for([true, false])('a suite that a test starts, and whose result is %s,
     expect(await outcome(rspecFiles(passes), command, { RUBYOPT: '-r./first' })).toEqual(expected);
   });
 
+  test('decides the result of RSpec if it runs in a fork', needs('rspec'), async () => {
+    const inner = `RSpec.world.reset; exit! RSpec::Core::Runner.run(['example/spec/c_spec.rb'])`;
+    const spec = `describe('a') { it('forks') { expect(Process.wait2(fork { ${inner} })[1]).to be_success } }`;
+    const { code } = await outcome({ ...rspecFiles(passes), 'spec/a_spec.rb': spec }, 'rspec');
+    expect(code).toBe(expected.code);
+  });
+
+  test('decides the result of Django', needs('django'), async () => {
+    const project = (folder: string, check: string) => ({
+      [`${folder}conf.py`]: `import os\nSECRET_KEY = 'a'\nENV = os.environ.copy()`,
+      [`${folder}test_a.py`]: `import conf, subprocess, sys, unittest
+class ${folder ? 'Inner' : 'Outer'}(unittest.TestCase):
+    def test_a(self): assert ${check}`,
+    });
+    const words = ['-m', 'django', 'test', '--settings=conf'];
+    const inner = `subprocess.call([sys.executable, *${JSON.stringify(words)}], cwd='example', env=conf.ENV) == 0`;
+    const files = { ...project('', inner), ...project('example/', passes ? 'True' : 'False') };
+    expect(await outcome(files, [PYTHON, ...words].join(' '))).toEqual({ ...expected, cases: 1 });
+  });
+
   test.for(['mocha', 'sh run'])('decides the result of mocha as `%s`', needs('mocha'), async (command) => {
     expect(await outcome(mochaFiles(passes), command)).toEqual(expected);
   });
+});
+
+test('a project that a test builds with Cargo has its own target folder', needs('cargo'), async () => {
+  const manifest = (name: string): string => `[package]\nname = "${name}"\nedition = "2021"\n[workspace]`;
+  const source = `#[test] fn builds() {
+  assert!(std::process::Command::new(env!("CARGO")).arg("build").current_dir("example").status().unwrap().success());
+  assert!(std::path::Path::new("example/target/debug/example").exists());
+}`;
+  const files = {
+    'Cargo.toml': manifest('outer'),
+    'src/lib.rs': source,
+    'example/Cargo.toml': manifest('example'),
+    'example/src/main.rs': 'fn main() {}',
+  };
+  const run = await runUnasked(files, 'cargo test --lib', ['--retries', '0']);
+  expect(run.code, run.printed).toBe(0);
+});
+
+test('SimpleCov does not report a listing', needs('rspec'), async () => {
+  const simpleCov = `require 'coverage'; Coverage.start
+module SimpleCov
+  def self.at_exit(&block) = block ? @report = block : @report
+end
+SimpleCov.at_exit { File.write(ENV['SHARED'] + '/log', "reported\\n", mode: 'a') }
+at_exit { SimpleCov.at_exit.call }`;
+  const run = await runUnasked({ 'spec/a_spec.rb': `${simpleCov}\ndescribe('a') { it('b') {} }` }, 'rspec');
+  expect(run.log, run.printed).toEqual(['reported']);
 });

@@ -67,14 +67,17 @@ function list(runner, { exit, parallel, passOnFailingTestSuite, file = [], repor
  */
 function markAsRunning() {
   const mark = join(__dirname, '../running');
-  writeFileSync(mark, '');
-  process.on('exit', () => {
-    try {
-      rmSync(mark);
-    } catch {
-      // A test may have replaced the file system or changed the user, which must not fail the run.
-    }
-  });
+  unlessRefused(() => writeFileSync(mark, ''));
+  process.on('exit', () => unlessRefused(() => rmSync(mark)));
+}
+
+/** @param {() => void} change */
+function unlessRefused(change) {
+  try {
+    change();
+  } catch {
+    // A test may have replaced the file system or changed the user, which must not fail the run.
+  }
 }
 
 /** @param {Runner} runner */
@@ -181,6 +184,7 @@ exports.install = (main, detach) => {
     Mocha.prototype.run = run;
     if (!detach()) return run.apply(this, args);
     if (batch.isListing()) this.enableGlobalSetup?.(false);
+    if (batch.tests) markAsRunning();
     const { options, suite } = this;
     const { emit } = Mocha.Runner.prototype;
     // Old versions start their runner before they return it.
@@ -191,11 +195,9 @@ exports.install = (main, detach) => {
           list(this, options, main.require('../package.json').version);
           // A listing has skipped the global setup, so it cannot go on to run tests that need one.
           if (options.globalSetup?.length || !batch.awaitSelection()) batch.endListing();
-        }
-        if (batch.tests) {
           markAsRunning();
-          select(this);
         }
+        if (batch.tests) select(this);
         new Observer(this);
       }
       return emit.call(this, event, ...rest);

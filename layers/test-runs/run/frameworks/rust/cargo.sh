@@ -128,6 +128,7 @@ quorate_use_target() {
     TZ=UTC find "$_target" -type f -exec touch -t 197001010000 {} + || exit
     printf %s "$_state" >"$_work/cargo-target"
   fi
+  [ -z "$_usual" ] || [ -n "$CARGO_TARGET_DIR$CARGO_BUILD_BUILD_DIR" ] || export QUORATE_CARGO_LINKED=1
   export CARGO_TARGET_DIR="$_target" CARGO_BUILD_BUILD_DIR="$_target" CARGO_INCREMENTAL=0
   [ -z "$_usual" ] || { mkdir -p "${_usual%/*}" && ln -sfn "$_target" "$_usual"; } || exit
   trap quorate_leave_target EXIT

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import atexit
+import shutil
 import sys
 from typing import Any, Iterator
 
@@ -13,6 +15,7 @@ from django.test.runner import DiscoverRunner
 from django.test.utils import get_runner
 from quorate_coverage_data import conclude_coverage_run
 from quorate_step import (
+    IN,
     IS_IN_PLACE,
     IS_LAST_STEP,
     LEAVES_STOP_TO_FRAMEWORK,
@@ -20,6 +23,7 @@ from quorate_step import (
     STOPS_BY_RUNNING_WHOLE,
     STOPS_EARLY,
     WORKER,
+    create,
     hide_plugins,
     limit_failures,
     note,
@@ -68,6 +72,10 @@ def shared_name(connection: Any) -> str | None:
 def execute_selected(command: Command, *labels: str, **options: Any) -> Any:
     Command.execute = execute
     hide_plugins()
+    # The settings load before the plugins are hidden, so a test can start Django with a copy of our variables.
+    if not create("running"):
+        return execute(command, *labels, **options)
+    atexit.register(shutil.rmtree, IN + "/running", ignore_errors=True)
     if IS_LAST_STEP:
         conclude_coverage_run()
         sys.exit()

@@ -14,6 +14,9 @@ module QuorateRSpec
     %i[example_finished example_passed example_pending example_failed example_group_finished].freeze
 
   class << self
+    # Whether the examples of a batch run, so that a further runner in this process is theirs.
+    attr_accessor :running
+
     # Returns the file that RSpec was loading when the group was defined, even if a helper in another file has defined
     # it.
     def file_of(group)
@@ -193,6 +196,8 @@ module QuorateRSpec
   # Takes over once RSpec has loaded all files and applied its filters.
   module Runner
     def run_specs(groups)
+      return super if QuorateRSpec.running
+
       selected = groups.reject { |group| group.descendant_filtered_examples.empty? }
       files = selected.group_by { |group| QuorateRSpec.file_of(group) }
       batch = QuorateStep::BATCH || list(files.keys)
@@ -206,11 +211,18 @@ module QuorateRSpec
     private
 
     def while_running
-      File.write(RUNNING, '')
+      mark_as_running(true)
       yield
     ensure
-      # A test may have replaced the file system, or changed the user.
-      File.delete(RUNNING) if File.exist?(RUNNING) && File.writable?(QuorateStep::IN)
+      mark_as_running(false)
+    end
+
+    def mark_as_running(is_running)
+      QuorateRSpec.running = is_running
+      is_running ? File.write(RUNNING, '') : File.delete(RUNNING)
+    rescue SystemCallError
+      # A test may have replaced the file system or changed the user, which must not fail the run.
+      nil
     end
 
     # Returns the groups of the batch in the order of RSpec, which may alternate between files.

@@ -29,6 +29,8 @@ module QuorateStep
 
     # Lists the files. The first note says why they must not be divided.
     def list(files, notes)
+      # SimpleCov would report a process without tests, and its formatters may upload that.
+      ::SimpleCov.at_exit { nil } if defined?(::SimpleCov) && ::SimpleCov.respond_to?(:at_exit) && measures_coverage?
       File.write(File.join(OUT, 'notes'), notes.join("\n")) if notes.first
       emit('list', tests: files.map { |file| { id: file, suite: file, name: nil, group: file } })
     end
