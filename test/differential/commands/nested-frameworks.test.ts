@@ -58,6 +58,22 @@ class ${folder ? 'Inner' : 'Outer'}(unittest.TestCase):
   });
 });
 
+test('a file may start mocha while it loads', needs('mocha'), async () => {
+  const body = `require('node:child_process').execSync('mocha', { cwd: 'example' }); it('has started', () => {});`;
+  const run = await runUnasked({ ...mochaFiles(true), 'test/a.js': body }, 'sh run', ['--retries', '0']);
+  expect(run.cases, run.printed).toEqual(['test/a.js#has started passed', 'test/b.js#passes passed']);
+});
+
+test('tests keep a target folder that the configuration of Cargo names', needs('cargo'), async () => {
+  const files = {
+    'Cargo.toml': '[package]\nname = "a"\nedition = "2021"',
+    '.cargo/config.toml': '[env]\nCARGO_TARGET_DIR = { value = "target", relative = true }',
+    'src/lib.rs': '#[test] fn has_it() { std::env::var("CARGO_TARGET_DIR").unwrap(); }',
+  };
+  const run = await runUnasked(files, 'cargo test --lib', ['--retries', '0']);
+  expect(run.code, run.printed).toBe(0);
+});
+
 test('a project that a test builds with Cargo has its own target folder', needs('cargo'), async () => {
   const manifest = (name: string): string => `[package]\nname = "${name}"\nedition = "2021"\n[workspace]`;
   const source = `#[test] fn builds() {

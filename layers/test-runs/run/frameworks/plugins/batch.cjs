@@ -140,6 +140,9 @@ exports.listFiles = (files, serialSetting, configured) => {
   exports.list(listed, { ...configured, notices: [files.length > 1 && notice] });
 };
 
+/** Returns whether this process has a batch, or will get one after its listing. */
+exports.mayRunBatch = () => Boolean(tests) || existsSync(join(IN, 'selection'));
+
 /** Blocks after the list until this process gets a batch. Returns false if it has nothing to run. */
 exports.awaitSelection = () => {
   if (existsSync(join(IN, 'selection'))) select(JSON.parse(readFileSync(join(IN, 'selection'), 'utf8')));

@@ -63,12 +63,14 @@ function list(runner, { exit, parallel, passOnFailingTestSuite, file = [], repor
 
 /**
  * Tells preload.cjs that further processes belong to the tests. Their files are loaded before our variables are
- * removed, so they may start another framework with a copy of those.
+ * removed, so they may start another framework with those, or with a copy of them.
  */
 function markAsRunning() {
   const mark = join(__dirname, '../running');
-  unlessRefused(() => writeFileSync(mark, ''));
-  process.on('exit', () => unlessRefused(() => rmSync(mark)));
+  unlessRefused(() => {
+    writeFileSync(mark, '', { flag: 'wx' });
+    process.on('exit', () => unlessRefused(() => rmSync(mark)));
+  });
 }
 
 /** @param {() => void} change */
@@ -76,7 +78,7 @@ function unlessRefused(change) {
   try {
     change();
   } catch {
-    // A test may have replaced the file system or changed the user, which must not fail the run.
+    // The mark may exist. A test may also have replaced the file system or changed the user.
   }
 }
 
@@ -180,11 +182,18 @@ class Observer {
 exports.install = (main, detach) => {
   const Mocha = main.exports;
   const { run } = Mocha.prototype;
+  for (const name of ['loadFiles', 'loadFilesAsync']) {
+    const load = Mocha.prototype[name];
+    if (!load || !batch.mayRunBatch()) continue;
+    Mocha.prototype[name] = function (...args) {
+      markAsRunning();
+      return load.apply(this, args);
+    };
+  }
   Mocha.prototype.run = function (...args) {
     Mocha.prototype.run = run;
     if (!detach()) return run.apply(this, args);
     if (batch.isListing()) this.enableGlobalSetup?.(false);
-    if (batch.tests) markAsRunning();
     const { options, suite } = this;
     const { emit } = Mocha.Runner.prototype;
     // Old versions start their runner before they return it.
@@ -195,7 +204,6 @@ exports.install = (main, detach) => {
           list(this, options, main.require('../package.json').version);
           // A listing has skipped the global setup, so it cannot go on to run tests that need one.
           if (options.globalSetup?.length || !batch.awaitSelection()) batch.endListing();
-          markAsRunning();
         }
         if (batch.tests) select(this);
         new Observer(this);
