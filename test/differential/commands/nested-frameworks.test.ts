@@ -33,6 +33,12 @@ describe.for([true, false])('a suite that a test starts, and whose result is %s,
     expect(await outcome(rspecFiles(passes), command, { RUBYOPT: '-r./first' })).toEqual(expected);
   });
 
+  test('decides the result of RSpec if it starts while a file loads', needs('rspec'), async () => {
+    const spec = `ok = system(FIRST, 'rspec', chdir: 'example'); describe('a') { it('has') { expect(ok).to be true } }`;
+    const files = { ...rspecFiles(passes), 'spec/a_spec.rb': spec };
+    expect(await outcome(files, 'rspec', { RUBYOPT: '-r./first' })).toEqual(expected);
+  });
+
   test('decides the result of RSpec if it runs in a fork', needs('rspec'), async () => {
     const inner = `RSpec.world.reset; exit! RSpec::Core::Runner.run(['example/spec/c_spec.rb'])`;
     const spec = `describe('a') { it('forks') { expect(Process.wait2(fork { ${inner} })[1]).to be_success } }`;
@@ -62,32 +68,6 @@ test('a file may start mocha while it loads', needs('mocha'), async () => {
   const body = `require('node:child_process').execSync('mocha', { cwd: 'example' }); it('has started', () => {});`;
   const run = await runUnasked({ ...mochaFiles(true), 'test/a.js': body }, 'sh run', ['--retries', '0']);
   expect(run.cases, run.printed).toEqual(['test/a.js#has started passed', 'test/b.js#passes passed']);
-});
-
-test('tests keep a target folder that the configuration of Cargo names', needs('cargo'), async () => {
-  const files = {
-    'Cargo.toml': '[package]\nname = "a"\nedition = "2021"',
-    '.cargo/config.toml': '[env]\nCARGO_TARGET_DIR = { value = "target", relative = true }',
-    'src/lib.rs': '#[test] fn has_it() { std::env::var("CARGO_TARGET_DIR").unwrap(); }',
-  };
-  const run = await runUnasked(files, 'cargo test --lib', ['--retries', '0']);
-  expect(run.code, run.printed).toBe(0);
-});
-
-test('a project that a test builds with Cargo has its own target folder', needs('cargo'), async () => {
-  const manifest = (name: string): string => `[package]\nname = "${name}"\nedition = "2021"\n[workspace]`;
-  const source = `#[test] fn builds() {
-  assert!(std::process::Command::new(env!("CARGO")).arg("build").current_dir("example").status().unwrap().success());
-  assert!(std::path::Path::new("example/target/debug/example").exists());
-}`;
-  const files = {
-    'Cargo.toml': manifest('outer'),
-    'src/lib.rs': source,
-    'example/Cargo.toml': manifest('example'),
-    'example/src/main.rs': 'fn main() {}',
-  };
-  const run = await runUnasked(files, 'cargo test --lib', ['--retries', '0']);
-  expect(run.code, run.printed).toBe(0);
 });
 
 test('SimpleCov does not report a listing', needs('rspec'), async () => {

@@ -128,16 +128,9 @@ quorate_use_target() {
     TZ=UTC find "$_target" -type f -exec touch -t 197001010000 {} + || exit
     printf %s "$_state" >"$_work/cargo-target"
   fi
-  [ -z "$_usual" ] || quorate_has_target_variable || export QUORATE_CARGO_LINKED=1
   export CARGO_TARGET_DIR="$_target" CARGO_BUILD_BUILD_DIR="$_target" CARGO_INCREMENTAL=0
   [ -z "$_usual" ] || { mkdir -p "${_usual%/*}" && ln -sfn "$_target" "$_usual"; } || exit
   trap quorate_leave_target EXIT
-}
-
-# `quorate_has_target_variable` succeeds if the user gives tests a variable for Cargo's folders, also through `[env]`.
-quorate_has_target_variable() {
-  [ -n "$CARGO_TARGET_DIR$CARGO_BUILD_BUILD_DIR" ] ||
-    grep -qsE 'CARGO_(TARGET|BUILD_BUILD)_DIR' .cargo/config* "$_work"/project/.cargo/config*
 }
 
 # `quorate_leave_target` removes the links, and puts the original folder back. What a build script writes among the

@@ -19,6 +19,4 @@ if [ -f "$_omits" ]; then
   esac
   while IFS= read -r _name; do set -- "$@" --skip "$_name"; done <"$_omits"
 fi
-# A link leads from the usual target folder to ours. The other projects that a test builds must use their own folders.
-[ -z "$QUORATE_CARGO_LINKED" ] || unset CARGO_TARGET_DIR CARGO_BUILD_BUILD_DIR QUORATE_CARGO_LINKED
 export QUORATE_CARGO_SELECTED=1 RUSTDOC="$QUORATE_RUSTDOC"

@@ -6,7 +6,7 @@ require_relative 'quorate_step'
 # remarks of ../../../dispatch/remarks.ts.
 module QuorateRSpec
   REMARKS = File.open(File.join(QuorateStep::OUT, 'remarks.jsonl'), 'ab').tap { |file| file.sync = true }
-  # This file exists while the examples of a batch run.
+  # This file exists while spec files load, and while the examples of a batch run.
   RUNNING = File.join(QuorateStep::IN, 'running')
   # RSpec sends these to its listeners after the last example.
   LAST_NOTIFICATIONS = %i[stop start_dump dump_pending dump_failures deprecation_summary dump_summary seed close].freeze
@@ -14,8 +14,15 @@ module QuorateRSpec
     %i[example_finished example_passed example_pending example_failed example_group_finished].freeze
 
   class << self
-    # Whether the examples of a batch run, so that a further runner in this process is theirs.
-    attr_accessor :running
+    attr_reader :running
+
+    # Runs the user's code. Any further RSpec that starts meanwhile, in this process or another, belongs to that code.
+    def while_running
+      mark_as_running(true)
+      yield
+    ensure
+      mark_as_running(false)
+    end
 
     # Returns the file that RSpec was loading when the group was defined, even if a helper in another file has defined
     # it.
@@ -46,6 +53,14 @@ module QuorateRSpec
     end
 
     private
+
+    def mark_as_running(is_running)
+      @running = is_running
+      is_running ? File.write(RUNNING, '') : File.delete(RUNNING)
+    rescue SystemCallError
+      # A test may have replaced the file system or changed the user, which must not fail the run.
+      nil
+    end
 
     def writes_report?(config)
       config.formatters.any? { |one| one.respond_to?(:output) && one.output.is_a?(File) }
@@ -193,6 +208,13 @@ module QuorateRSpec
     end
   end
 
+  # Notices when RSpec loads its files, which may start another RSpec too.
+  module Loading
+    def load_spec_files
+      QuorateRSpec.running ? super : QuorateRSpec.while_running { super }
+    end
+  end
+
   # Takes over once RSpec has loaded all files and applied its filters.
   module Runner
     def run_specs(groups)
@@ -205,25 +227,10 @@ module QuorateRSpec
 
       RSpec.configuration.reporter.register_listener(LISTENER, *Listener::NOTIFICATIONS)
       [$stdout, $stderr].each { |stream| stream.singleton_class.prepend(Stream) }
-      while_running { super(parts_of_batch(selected, files.slice(*batch))) }
+      QuorateRSpec.while_running { super(parts_of_batch(selected, files.slice(*batch))) }
     end
 
     private
-
-    def while_running
-      mark_as_running(true)
-      yield
-    ensure
-      mark_as_running(false)
-    end
-
-    def mark_as_running(is_running)
-      QuorateRSpec.running = is_running
-      is_running ? File.write(RUNNING, '') : File.delete(RUNNING)
-    rescue SystemCallError
-      # A test may have replaced the file system or changed the user, which must not fail the run.
-      nil
-    end
 
     # Returns the groups of the batch in the order of RSpec, which may alternate between files.
     def parts_of_batch(groups, wanted)
@@ -260,5 +267,6 @@ end
 if QuorateStep::WHOLE
   QuorateRSpec::Observer.install
 elsif !File.exist?(QuorateRSpec::RUNNING)
+  RSpec::Core::Configuration.prepend(QuorateRSpec::Loading)
   RSpec::Core::Runner.prepend(QuorateRSpec::Runner)
 end
