@@ -18,7 +18,7 @@ import {
   stoppingLeftProcesses,
   withHooks,
 } from './hooks.ts';
-import { type Neighbours, parseNeighbours, wereIdle } from './neighbours.ts';
+import { type NeighbourSample, parseNeighbours, wereIdle } from './neighbours.ts';
 import { readStarts, type FrameworkStart } from './start.ts';
 
 export interface Entering {
@@ -207,7 +207,7 @@ export class InterceptedScript {
     };
   }
 
-  async #readNeighbours(): Promise<Neighbours> {
+  async #readNeighbours(): Promise<NeighbourSample> {
     const project = posix.join(this.#copy.work, PROJECT);
     const output = await this.#copy.runScript(printingNeighbours(this.#starts, project));
     return parseNeighbours(output.toString(), project);

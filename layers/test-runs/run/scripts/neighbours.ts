@@ -2,7 +2,7 @@
 // No file shows who has written it. But if the neighbours were idle, all changes are those of the tests.
 
 /** What the neighbours of a start have done until one moment. */
-export interface Neighbours {
+export interface NeighbourSample {
   /** Names each process with the amounts that it has read and written. It is null if some are not known. */
   readonly transfers: string | null;
   /** Names each thread with the number of times that it has run. */
@@ -15,7 +15,7 @@ export interface Neighbours {
  * Parses the output of `quorate_print_neighbours`.
  * @param project the real path of the project
  */
-export function parseNeighbours(output: string, project: string): Neighbours {
+export function parseNeighbours(output: string, project: string): NeighbourSample {
   const lines = output.split('\n');
   const arrow = ` -> ${project}/`;
   const writable = lines.filter((line) => /^l.w/.test(line) && line.includes(arrow));
@@ -32,7 +32,7 @@ export function parseNeighbours(output: string, project: string): Neighbours {
  * @param haveTestsRun whether a server may have had requests. It can then have created, renamed or removed files, which
  * does not count as a transfer. Otherwise it is idle even if its timers have woken it.
  */
-export function wereIdle(before: Neighbours, after: Neighbours, haveTestsRun: boolean): boolean {
+export function wereIdle(before: NeighbourSample, after: NeighbourSample, haveTestsRun: boolean): boolean {
   if (before.transfers === null || before.transfers !== after.transfers) return false;
   return !haveTestsRun || before.wakeups === after.wakeups;
 }
