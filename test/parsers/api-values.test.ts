@@ -10,6 +10,7 @@ import {
 import { CallStatus } from '../../node/server/grpc/status.ts';
 import { RegistryError } from '../../layers/registry/member/registry-error.ts';
 import * as registry from '../../layers/registry/member/registry-path.ts';
+import { parseNeighbours } from '../../layers/test-runs/run/scripts/neighbours.ts';
 import { parseListing } from '../../layers/test-runs/run/workers/listing.ts';
 import { parseRoutedRequest } from '../../node/client/devices/routed-request.ts';
 import { parseAttemptName } from '../../node/platform/attempts/attempt-layout.ts';
@@ -68,6 +69,11 @@ function splitAll(input: Buffer): void {
 }
 
 describeParsers([
+  {
+    name: 'the neighbours of a start',
+    samples: ['l-wx------ 1 a a 64 Jan 1 10:00 /proc/7/fd/1 -> /p/server.log/\n/proc/7/io:wchar: 3\n'],
+    parse: text((output) => parseNeighbours(output, '/p')),
+  },
   { name: 'the listing of a project', samples: ['81a4 12 1700000000.5/./src/a.ts//\n//\n'], parse: text(parseListing) },
   { name: 'JSON', samples: ['{"a": [1, -2.5e3, true, null, {"b": "c\\n\\u00e9"}]}'], parse: text(parseJson) },
   { name: 'JSON or null', samples: ['{"a": [1, null]}'], parse: text(parseJsonOrNull) },
