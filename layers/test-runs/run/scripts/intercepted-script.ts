@@ -183,8 +183,8 @@ export class InterceptedScript {
   }
 
   /**
-   * Begins to watch the script's other processes. The returned function tells whether the tests alone have made some
-   * changes. Only then may these be undone, because undoing those of another step could hide its failure.
+   * Samples the script's other processes, and returns a function that checks whether only the tests have changed the
+   * given paths. Only then may they be restored, because undoing another step's changes could hide its failure.
    */
   async #watchOthers(
     start: FrameworkStart,

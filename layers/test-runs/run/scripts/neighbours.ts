@@ -3,11 +3,11 @@
 
 /** What the neighbours of a start have done until one moment. */
 export interface NeighbourSample {
-  /** Names each process with the amounts that it has read and written. It is null if some are not known. */
+  /** The I/O counters of all neighbours, or null if some cannot be read. */
   readonly transfers: string | null;
-  /** Names each thread with the number of times that it has run. */
+  /** The numbers of context switches of all their threads. */
   readonly wakeups: string;
-  /** The files of the project that they have open for writing, such as logs and databases. */
+  /** The files of the project that neighbours have open for writing, such as logs and databases. */
   readonly openFiles: ReadonlySet<string>;
 }
 

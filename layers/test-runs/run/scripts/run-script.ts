@@ -38,8 +38,8 @@ import { ScriptRun } from './script-run.ts';
 // Invariants:
 // - The script decides what a verdict means. If it passes although tests have failed, as with `|| true`, the run
 //   reports these tests as skipped.
-// - A retry counts only if it has begun with the files that the first attempt had. Beside a server they cannot be
-//   restored. If they have changed there, the start fails, and its tests must pass in a retry of the whole script.
+// - A retry counts only if it has begun with the files that the first attempt had. Beside an active server, changed
+//   files are not restored (`neighbours.ts`). The start then fails, and its tests must pass in a retry of the script.
 // - Only the first worker's script counts. The output and the exit code of an assistant's script do not.
 // - An assistant passes a start only with the answer that the first worker has got, and only on its way to a start
 //   whose tests are running. So it never runs the steps after the last tests, such as a deployment.

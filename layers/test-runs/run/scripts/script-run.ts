@@ -93,7 +93,7 @@ export class ScriptRun implements AsyncDisposable {
   /** Whether a framework that the script has started runs its tests itself. */
   #hasRefusals = false;
   #mayHaveBrokenWorker = false;
-  /** Whether tests of the latest attempt have passed a retry that does not count, so that the script starts anew. */
+  /** Whether tests of the latest attempt have passed a retry that does not count, so that the script must restart. */
   #hasDoubtfulRetry = false;
   /** Whether the first worker is the only one that is left. */
   #isAlone = false;
@@ -173,12 +173,12 @@ export class ScriptRun implements AsyncDisposable {
       await writeFile(join(folder, 'command.exit'), `${this.#settledEnd.exitCode}\n`);
       return { ...this.#settledEnd, folder, root: copy.work };
     }
-    const startsAnew = this.#hasDoubtfulRetry;
-    if (startsAnew) await this.#forgetDecisions();
+    const isRestart = this.#hasDoubtfulRetry;
+    if (isRestart) await this.#forgetDecisions();
     const reached = new Set<string>();
     const script: InterceptedScript = new InterceptedScript(copy, (start, terminated) => {
       // The earlier results stay in the report if the script now fails before its tests.
-      if (startsAnew && reached.size === 0) this.#divided.clear();
+      if (isRestart && reached.size === 0) this.#divided.clear();
       reached.add(start.key);
       this.#answer(script, start, terminated).catch((error: unknown) => script.fail(error));
     });
