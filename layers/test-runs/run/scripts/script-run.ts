@@ -3,7 +3,6 @@ import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join, posix } from 'node:path';
 import { Rejection } from '../../../../src/base/errors.ts';
-import { LIMITS } from '../../../../src/base/limits.ts';
 import { DEFAULT_STRATEGIES } from '../../../../src/testing/strategies.ts';
 import type { CaseResult } from '../../../../src/testing/test.ts';
 import { type DispatchContext, warnOfUnsplitCommand, createSteps } from '../dispatch/dispatch-tests.ts';
@@ -14,10 +13,11 @@ import { isFailed } from '../frameworks/common/plugin-events.ts';
 import { hasConsent, needsList } from '../settings/settings.ts';
 import type { CopyWorkspace } from '../workers/copy-workspace.ts';
 import { type FinishedStep, type Slot, type StepControl, withMethods } from '../workers/workspace.ts';
-import { describeDoubt, DividedStart, NoTests, scopeOf } from './divided-start.ts';
+import { describeDoubt, DividedStart, NoTests } from './divided-start.ts';
 import { InterceptedScript } from './intercepted-script.ts';
 import type { StartAnswer } from './hooks.ts';
 import { Labels } from './labels.ts';
+import { expectInterceptable, placeStart, type ScriptSituation } from './placement.ts';
 import { ScriptWorkers } from './script-workers.ts';
 import { type FrameworkStart, describeStart, findSwappedVariable } from './start.ts';
 
@@ -58,10 +58,7 @@ const FAILED_LAST_RUN =
 /**
  * The run of a script in one test pool. To the scheduler the script is one test, which the first worker runs. Each
  * start of a framework in it is intercepted while its tests are divided, and then ends with their verdict. So the
- * script decides what that verdict means.
- *
- * Dividing repeats the earlier steps on other workers, and hides the tests' effects from the later ones. So if the script
- * has other steps, its tests run in their place on the first worker, unless the user has asked for workers or services.
+ * script decides what that verdict means. `placement.ts` says where the tests of a start run.
  */
 export class ScriptRun implements AsyncDisposable {
   /** Resolves when the script has turned out to need no assistants. */
@@ -335,12 +332,14 @@ export class ScriptRun implements AsyncDisposable {
     const folder = this.#folderOf(start);
     const text = this.#textOf(start);
     return await this.#unlessRefused(start, signal, async () => {
-      const runsAll = !needsList(this.#options.context.settings) && this.#placementOf(start).kind === 'inPlace';
+      const runsAll =
+        !needsList(this.#options.context.settings) && placeStart(start, this.#situation()).kind === 'inPlace';
       const framework = await script.detect({ command: start.command, folder, env: start.env, runsAll });
       if (framework === null) return { answer: 'run' };
-      this.#expectInterceptable(start);
+      expectInterceptable(start, this.#divided.size);
       const isLast = this.#nameOf(start) === `\`${script.lastStart}\``;
-      const { kind: placement, reason } = this.#placementOf(start, isLast ? undefined : framework.ownBuildFolder);
+      const unshared = isLast ? undefined : framework.ownBuildFolder;
+      const { kind: placement, reason } = placeStart(start, this.#situation(), unshared);
       if (reason !== null) this.#notify(`${this.#nameOf(start)} is not divided, because ${reason}`);
       const label = this.#divided.get(start.key)?.label ?? this.#labels.next(folder, text);
       const { context } = this.#options;
@@ -389,36 +388,14 @@ export class ScriptRun implements AsyncDisposable {
     throw new Rejection('invalidRequest', `${cause}; add --workers 1`);
   }
 
-  /** @throws NotDivided if the tests must run in the very process that the script has started */
-  #expectInterceptable({ folder, output, hasInput, wrapper }: FrameworkStart): void {
-    if (folder === null) throw new NotDivided('it starts outside of the project');
-    if (output === 'redirected')
-      throw new NotDivided('the script may read its output; to divide it, pass only its command');
-    if (hasInput) throw new NotDivided('the script gives it input');
-    if (wrapper === 'attributes') throw new NotDivided('it has other rights, namespaces or limits than its script');
-    if (wrapper !== null) throw new NotDivided(`it runs under ${wrapper}`);
-    if (this.#divided.size >= LIMITS.testStarts)
-      throw new NotDivided(`a script has at most ${LIMITS.testStarts} divided starts (testStarts)`);
-  }
-
-  /** @param unshared a folder that later steps may read, and that divided tests would not fill */
-  #placementOf(start: FrameworkStart, unshared?: string): { kind: 'divided' | 'inPlace'; reason: string | null } {
-    const { script, slots } = this.#options;
-    if (!script.hasOtherSteps) return { kind: 'divided', reason: null };
-    const reason = this.#reasonToStay(start, unshared);
-    return { kind: reason !== null || slots.length === 1 ? 'inPlace' : 'divided', reason };
-  }
-
-  #reasonToStay(start: FrameworkStart, unshared: string | undefined): string | null {
-    if (unshared !== undefined) return `a later step may read ${unshared}; to divide it, pass only its command`;
-    if (!hasConsent(this.#options.context.settings.workers))
-      return 'the script has other steps; --workers N divides it, and runs the earlier steps on each worker';
-    if (start.engine !== null) return `other workers would use ${start.engine} too; move that to --setup`;
-    if (this.#options.script.rereadsFailures) return 'only one worker would know which tests jest has to repeat';
-    const [left] = this.divided.flatMap((earlier) => earlier.findLeftFile(scopeOf(start)) ?? []);
-    return left === undefined || this.#options.slots.length === 1
-      ? null
-      : `it may need ${left}, which earlier tests write`;
+  #situation(): ScriptSituation {
+    const { context, script, slots } = this.#options;
+    return {
+      script,
+      hasConsent: hasConsent(context.settings.workers),
+      hasSeveralWorkers: slots.length > 1,
+      earlier: this.divided,
+    };
   }
 
   /** Returns whether the later steps of this script would lack something that the tests have left. */
