@@ -70,6 +70,25 @@ test('a file may start mocha while it loads', needs('mocha'), async () => {
   expect(run.cases, run.printed).toEqual(['test/a.js#has started passed', 'test/b.js#passes passed']);
 });
 
+test('two sessions of Django that a wrapper starts at once are both divided', needs('django'), async () => {
+  const suite = (own: string, other: string) => `import os, time, unittest
+# Each session waits while it loads, until the other one has begun too.
+step = os.environ['SHARED'] + '/' + str(os.getppid())
+open(step + '${own}', 'w').close()
+while not os.path.exists(step + '${other}'): time.sleep(0.01)
+class T(unittest.TestCase):
+    def test_it(self): pass`;
+  const session = `${PYTHON} -m django test --settings=conf`;
+  const files = {
+    'conf.py': `SECRET_KEY = 'a'`,
+    'test_a.py': suite('a', 'b'),
+    'test_b.py': suite('b', 'a'),
+    run: `${session} test_a & ${session} test_b && wait $!`,
+  };
+  const run = await runUnasked(files, 'sh run', ['--framework', 'django', '--retries', '0']);
+  expect({ code: run.code, cases: run.cases.length }, run.printed).toEqual({ code: 0, cases: 2 });
+});
+
 test('SimpleCov does not report a listing', needs('rspec'), async () => {
   const simpleCov = `require 'coverage'; Coverage.start
 module SimpleCov

@@ -3,7 +3,7 @@
 
 /** What the neighbours of a start have done until one moment. */
 export interface NeighbourSample {
-  /** The I/O counters of all neighbours, or null if some cannot be read. */
+  /** The I/O counters of all neighbours, or null if there are none or some cannot be read. */
   readonly transfers: string | null;
   /** The numbers of context switches of all their threads. */
   readonly wakeups: string;

@@ -1,4 +1,4 @@
-/** The rules that decide where the tests of a start run: in the script's own process, in its place, or divided. */
+/** The rules that decide where the tests of a start run: in the started process, in its place, or divided. */
 import { LIMITS } from '../../../../src/base/limits.ts';
 import type { Script } from '../frameworks/common/framework.ts';
 import { NotDivided } from '../frameworks/common/not-divided.ts';
@@ -22,7 +22,7 @@ export interface StartPlacement {
 }
 
 /**
- * @param earlierStarts how many starts of the script have been intercepted
+ * @param earlierStarts how many starts of the script have got their tests listed or run by Quorate
  * @throws NotDivided if the tests must run in the very process that the script has started
  */
 export function expectInterceptable(start: FrameworkStart, earlierStarts: number): void {

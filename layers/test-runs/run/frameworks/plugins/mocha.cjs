@@ -67,14 +67,14 @@ function list(runner, { exit, parallel, passOnFailingTestSuite, file = [], repor
  */
 function markAsRunning() {
   const mark = join(__dirname, '../running');
-  unlessRefused(() => {
+  ignoringErrors(() => {
     writeFileSync(mark, '', { flag: 'wx' });
-    process.on('exit', () => unlessRefused(() => rmSync(mark)));
+    process.on('exit', () => ignoringErrors(() => rmSync(mark)));
   });
 }
 
 /** @param {() => void} change */
-function unlessRefused(change) {
+function ignoringErrors(change) {
   try {
     change();
   } catch {

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import atexit
+import os
 import shutil
 import sys
 from typing import Any, Iterator
@@ -24,6 +25,7 @@ from quorate_step import (
     STOPS_EARLY,
     WORKER,
     create,
+    exists,
     hide_plugins,
     limit_failures,
     note,
@@ -69,13 +71,27 @@ def shared_name(connection: Any) -> str | None:
     return name or "test_%s" % connection.settings_dict["NAME"]
 
 
+def ancestors() -> Iterator[int]:
+    """Yields the ids of the processes above this one. Without /proc, only the parent is known."""
+    pid = os.getppid()
+    while pid > 0:
+        yield pid
+        try:
+            with open("/proc/%d/stat" % pid, "rb") as stat:
+                pid = int(stat.read().rpartition(b")")[2].split()[1])
+        except OSError:
+            return
+
+
 def execute_selected(command: Command, *labels: str, **options: Any) -> Any:
     Command.execute = execute
     hide_plugins()
     # The settings load before the plugins are hidden, so a test can start Django with a copy of our variables.
-    if not create("running"):
+    if any(exists(IN + "/running-%d" % pid) for pid in ancestors()):
         return execute(command, *labels, **options)
-    atexit.register(shutil.rmtree, IN + "/running", ignore_errors=True)
+    mark = "running-%d" % os.getpid()
+    create(mark)
+    atexit.register(shutil.rmtree, IN + "/" + mark, ignore_errors=True)
     if IS_LAST_STEP:
         conclude_coverage_run()
         sys.exit()
