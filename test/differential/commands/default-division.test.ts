@@ -75,6 +75,20 @@ test.for(['go test -p 1 -json ./...', 'make test'])(
   },
 );
 
+test('cgo sees the headers of its own project, and not those of another copy', needs('go', 'gcc'), async () => {
+  const runWith = (value: number) => {
+    const files = {
+      'go.mod': 'module m',
+      'include/n.h': `#define N ${value}`,
+      'm.go': 'package m\n// #include "include/n.h"\nimport "C"\nconst N = C.N',
+      'm_test.go': 'package m\nimport "testing"\nfunc TestN(t *testing.T) { if N != 1 { t.Fail() } }',
+    };
+    return runUnasked(files, 'go test .', ['--retries', '0']);
+  };
+  expect((await runWith(1)).cases).toEqual(['m#TestN passed']);
+  expect((await runWith(2)).cases).toEqual(['m#TestN failed']);
+});
+
 test('the quarantine excuses the crash of a test that is named like its file', needs('pytest'), async () => {
   const known = join((await projectFolder({ known: 'test_a.py::test_a' })).path, 'known');
   const files = { 'test_a.py': 'import os\ndef test_a(): os._exit(1)' };

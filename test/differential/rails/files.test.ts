@@ -56,6 +56,8 @@ describe("a rate") { it("is low") { assert true } }`,
   'test/system/browser_test.rb': testFile('BrowserTest', 'test("opens") { flunk }'),
 };
 const RAILS_TEST = ['ruby', 'bin/rails', 'test'];
+const runDivided = (files: Record<string, string>, flags: string[] = []) =>
+  runScript(files, RAILS_TEST.join(' '), ['--framework', 'rails', ...flags]);
 const STATUSES: Record<string, string> = { '.': 'passed', F: 'failed', E: 'failed', S: 'skipped' };
 
 const common = {
@@ -66,20 +68,23 @@ const common = {
   },
   nameOf: ({ suite, name, outside }: { suite: string; name: string; outside?: true }) =>
     outside ? null : `${suite}#${name}`,
-  flags: ['--batch-size', '1', '--retries', '0'],
+  flags: ['--framework', 'rails', '--batch-size', '1', '--retries', '0'],
   env: { LANG: 'C.UTF-8' },
 };
 
 describe('with Rails', needs('rails'), () => {
-  test('a worker with its own services uses the database that it has, unless the application parallelizes', async () => {
+  test('a worker uses a database that only it has with its seeds, unless the application parallelizes', async () => {
     const seeded = (name: string) => testFile(name, 'Cart.create!\ntest("has seeds") { assert Cart.any? }');
     const tests = { 'test/a_test.rb': seeded('ATest'), 'test/b_test.rb': seeded('BTest') };
-    const runWith = (helper: string, database?: string) =>
-      runScript({ ...application(helper, database), ...tests }, 'env QUORATE_TEST_OWN_SERVICES=1 ruby bin/rails test');
+    const runWith = (helper: string, database?: string, command = 'ruby bin/rails test') =>
+      runScript({ ...application(helper, database), ...tests }, command, ['--framework', 'rails']);
     expect((await runWith('')).cases).toEqual(['ATest#test_has_seeds passed', 'BTest#test_has_seeds passed']);
     expect((await runWith('parallelize(workers: 2)')).code).toBe(1);
-    // SQLite ignores the host, which stands for a server that all workers share.
-    expect((await runWith('', 'db/test.sqlite3, host: 192.0.2.1')).code).toBe(1);
+    // SQLite ignores the host, which stands for a server.
+    const withServices = 'env QUORATE_TEST_OWN_SERVICES=1 ruby bin/rails test';
+    expect((await runWith('', 'db/test.sqlite3, host: 127.0.0.1', withServices)).code).toBe(0);
+    expect((await runWith('', 'db/test.sqlite3, host: 127.0.0.1')).code).toBe(1);
+    expect((await runWith('', 'db/test.sqlite3, host: 192.0.2.1', withServices)).code).toBe(1);
   });
 
   for (const helper of ['', 'parallelize(workers: 2)', 'parallelize(workers: 2, with: :threads)'])
@@ -122,15 +127,18 @@ end`;
       'test/b_test.rb': testFile('BTest', meet),
     });
     const flags = ['-C', path, '--local', '--no-history', '--workers', '2', '--batch-size', '1', '--retries', '0'];
+    flags.push('--framework', 'rails');
     const ran = await startHere(['test', ...flags, '--', ...RAILS_TEST], { PATH: process.env['PATH']! }).ended;
     expect(ran.code, ran.stdout + ran.stderr).toBe(0);
     expect(readdirSync(shared).filter((name) => /^test[-_]\d$/.test(name))).toHaveLength(2);
     for (const worker of [0, 1]) expect(readFileSync(join(shared, `ended-${worker}`), 'utf8')).toBe(`worker ${worker}`);
   });
 
-  test('without a request it runs whole, and reports its cases', async () => {
-    const suite = await suiteOf({ ...application(), ...TESTS }, [...RAILS_TEST, 'test/models/tax_test.rb']);
-    expect(suite.framework.notices).toEqual([expect.stringContaining('--workers N divides it')]);
+  test('with --workers alone it runs whole, and reports its cases', async () => {
+    const suite = await suiteOf({ ...application(), ...TESTS }, [...RAILS_TEST, 'test/models/tax_test.rb'], {
+      hasConsent: true,
+    });
+    expect(suite.framework.notices).toEqual([expect.stringContaining('--framework rails divides it')]);
     expect((await suite.run()).summary.toSorted()).toEqual([
       'passed TaxTest#test_is_fixed',
       'passed a rate#test_0001_is low',
@@ -157,7 +165,7 @@ end`;
     const helper = `Minitest.after_run { File.write("#{ENV['SHARED']}/log", "#{$count}\\n", mode: "a") }`;
     const counting = (name: string) => testFile(name, 'test("counts") { assert($count = $count.to_i + 1) }');
     const files = { ...application(helper), 'test/a_test.rb': counting('A'), 'test/b_test.rb': counting('B') };
-    expect((await runScript(files, RAILS_TEST.join(' '))).log).toEqual(['2']);
+    expect((await runDivided(files)).log).toEqual(['2']);
   });
 
   test('lets a reporter of the application judge all tests', async () => {
@@ -170,7 +178,7 @@ end`;
       Minitest.extensions << "gate"`;
     const passing = (name: string) => testFile(name, 'test("passes") { assert true }');
     const files = { ...application(helper), 'test/a_test.rb': passing('A'), 'test/b_test.rb': passing('B') };
-    expect((await runScript(files, RAILS_TEST.join(' '))).log).toEqual(['2']);
+    expect((await runDivided(files)).log).toEqual(['2']);
   });
 
   test('a filter is no request to divide', async () => {
@@ -196,7 +204,7 @@ end`;
       'test/b_test.rb': fileWith('("fails") { flunk }'),
     };
     const runWith = async (...flags: string[]) => {
-      const { report } = await runScript(files, RAILS_TEST.join(' '), ['--retries', '0', ...flags]);
+      const { report } = await runDivided(files, ['--retries', '0', ...flags]);
       return report.cases.map((one) => `${one.test} ${one.verdict}`).toSorted();
     };
     expect(await runWith()).toEqual(['test/a_test.rb passed', 'test/b_test.rb failed']);
@@ -212,7 +220,7 @@ end`;
       'test/a_test.rb': testFile('A', 'test("passes") { }'),
       'test/b_test.rb': source,
     };
-    const { report, printed } = await runScript(files, RAILS_TEST.join(' '), ['--retries', '0', '--filter', 'b_test']);
+    const { report, printed } = await runDivided(files, ['--retries', '0', '--filter', 'b_test']);
     expect(
       report.cases.map((one) => `${one.test} ${one.verdict}`),
       printed,
@@ -240,7 +248,7 @@ Minitest::CompositeReporter.prepend(Module.new { def prerecord(one, name) = supe
 
   test('a file has no result if its process is interrupted', async () => {
     const files = { ...application(), 'test/a_test.rb': testFile('A', 'test("stops") { raise Interrupt }') };
-    const suite = await suiteOf(files, RAILS_TEST, { hasConsent: true });
+    const suite = await suiteOf(files, RAILS_TEST, { name: 'rails' });
     const { results, unfinished, output } = await suite.run();
     expect(unfinished, output).toEqual({ test: 'test/a_test.rb', name: 'test_stops' });
     expect(results.size).toBe(0);
@@ -260,7 +268,7 @@ Minitest::CompositeReporter.prepend(Module.new { def prerecord(one, name) = supe
     ['measures the coverage', [], 'require "coverage"; Coverage.start'],
     ['did not list', [], 'raise'],
   ] as const)('runs whole and says `%s`', async ([reason, args, helper]) => {
-    const suite = await suiteOf({ ...application(helper), ...TESTS }, [...RAILS_TEST, ...args], { hasConsent: true });
+    const suite = await suiteOf({ ...application(helper), ...TESTS }, [...RAILS_TEST, ...args], { name: 'rails' });
     await suite.list();
     expect(suite.framework.configured?.().notices).toEqual([expect.stringContaining(reason)]);
   });

@@ -52,14 +52,30 @@ quorate_link_cache() {
   quorate_clean_repository "$_cache/m2/repository"
 }
 
+# `quorate_expire_go_builds` empties Go's cache if the C files of a project with Go differ from those that it was filled
+# with. Go does not notice a change of a header outside of a package's folder, and all copies have the same path.
+quorate_expire_go_builds() {
+  [ -n "$(find project \( -name .git -o -name node_modules \) -prune -o -name go.mod -print)" ] || return 0
+  _sums=$(quorate_find_c_files project -exec cksum {} + | LC_ALL=C sort)
+  [ "$_sums" != "$(cat "$_cache/go-c-files")" ] || return 0
+  rm -rf "$_cache"/go-build/[0-9a-f][0-9a-f] "$_cache/go-build-programs" || exit
+  printf '%s\n' "$_sums" >"$_cache/go-c-files"
+}
+
+# `_find_untimed ARGUMENT...` prints the files of the project that still have the time of all inputs, as dependencies and
+# the files of `--prepare` do. The arguments of `find` name further folders to skip.
+_find_untimed() {
+  find project \( -name .git "$@" \) -prune -o -type f -newer "$_cache.before" ! -newer "$_cache.inputs" -print
+}
+
 # `quorate_allow_reuse` lets a run with `--reuse` use the results of Go and the transforms of jest. Both trust the times
-# of files, so it does nothing if a source still has the time of all inputs, as those that `--prepare` has created do.
+# of files, so it does nothing if a source has no time of its own. For Go, that includes the files of dependencies,
+# because its tests can read them.
 quorate_allow_reuse() {
   [ -n "$QUORATE_TEST_REUSE" ] || return 0
   TZ=UTC0 touch -t 199912312359.59 "$_cache.before" && TZ=UTC0 touch -t 200001010000.00 "$_cache.inputs" || return 0
-  _untimed=$(find project \( -name .git -o -name node_modules -o -name site-packages -o -name '*venv' \) -prune -o \
-    -type f -newer "$_cache.before" ! -newer "$_cache.inputs" -print) && [ -z "$_untimed" ] || return 0
-  rm -f "$_cache/go-build/testexpire.txt"
+  _untimed=$(_find_untimed -o -name node_modules -o -name site-packages -o -name '*venv') && [ -z "$_untimed" ] || return 0
+  _untimed=$(_find_untimed) && [ -z "$_untimed" ] && rm -f "$_cache/go-build/testexpire.txt"
   # Only a sandbox or an image has the same paths in each run, and a temporary folder of its own.
   if [ "$_work" = /quorate/work ] && _user=$(node -p 'process.getuid().toString(36)'); then
     mkdir -p "$_cache/jest" && ln -s "$_cache/jest" "${TMPDIR:-/tmp}/jest_$_user"

@@ -5,6 +5,7 @@ import { shellCode } from '../../../../src/base/shell-code.ts';
 import { ApiError } from '../../../../src/client/http/client-error.ts';
 import { PROTECTED_SUFFIX } from '../../../../src/content/content-name.ts';
 import { isOfProtectedRef, type JobCache } from '../../../../src/jobs/caches.ts';
+import { FIND_C_FILES } from '../frameworks/go/go-command.ts';
 import type { SiteRequest } from './site-request.ts';
 
 const CACHE = 'cache';
@@ -18,15 +19,17 @@ const USE_GO_MODULES = `[ -d "\${GOPATH:-$HOME/go}/pkg/mod" ] || export GOMODCAC
  * @param role `preparer` for a job before the workers, whose downloads must reach them in the home folder
  */
 export function useCaches({ image }: Pick<JobSpec, 'image'>, role: 'preparer' | 'worker'): string {
-  const links = [
+  const functions = [
+    'quorate_expire_go_builds',
     ...(image === undefined ? [] : ['quorate_link_image']),
     ...(role === 'worker' ? ['quorate_link_cache', 'quorate_allow_reuse'] : []),
   ];
   return [
+    FIND_C_FILES,
     FUNCTIONS,
     `_cache=$_work/${CACHE}`,
     'quorate_export_caches',
-    `quorate_set_up_caches ${links.join(' ')}`,
+    `quorate_set_up_caches ${functions.join(' ')}`,
     '[ -e "$_cache.reused" ] || unset QUORATE_TEST_REUSE',
     role === 'worker' ? USE_GO_MODULES : 'trap quorate_pass_on EXIT',
   ].join('\n');

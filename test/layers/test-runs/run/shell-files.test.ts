@@ -2,6 +2,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { globSync, mkdirSync, readFileSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { FIND_C_FILES } from '../../../../layers/test-runs/run/frameworks/go/go-command.ts';
 import { shellCode } from '../../../../src/base/shell-code.ts';
 import { needs } from '../../../support/needs/needs.ts';
 import { makeTempFolder } from '../../../support/temp-folder.ts';
@@ -167,6 +168,14 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
       script: `quorate_command() { (echo "$# $QUORATE_TEST_NAME"; exit 3); }
         quorate_run 0 'a b' c; echo $?; cut -d ' ' -f 1 out/0.end`,
       prints: ['a b', '2 a b', '3', '3'],
+    },
+  ],
+  'frameworks/go/c-files.sh': [
+    {
+      name: 'finds the C files of a project without those of its dependencies',
+      files: { 'project/include/a.h': '', 'project/a.go': '', 'project/vendor/b.h': '' },
+      script: 'quorate_find_c_files project -print',
+      prints: ['project/include/a.h'],
     },
   ],
   'frameworks/go/go-steps.sh': [
@@ -432,6 +441,23 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
     },
   ],
   'workers/tool-caches.sh': [
+    {
+      name: "empties Go's cache when a header changes or disappears",
+      files: { 'project/go.mod': '', 'project/include/a.h': '1', 'cache/go-build/README': '' },
+      before: FIND_C_FILES,
+      script: `_cache=$PWD/cache
+        next() { mkdir -p cache/go-build/0a; quorate_expire_go_builds 2>/dev/null; ls cache/go-build | head -n 1; }
+        next; next; printf 2 >project/include/a.h; next; rm project/include/a.h; next; next`,
+      prints: ['README', '0a', 'README', 'README', '0a'],
+    },
+    {
+      name: "allows Go's results only without dependencies whose times tell nothing",
+      files: { 'project/a.go': '', 'project/testdata/node_modules/a': '', 'cache/go-build/testexpire.txt': '' },
+      script: `_cache=$PWD/cache QUORATE_TEST_REUSE=1; TZ=UTC0 touch -t 200001010000 project/testdata/node_modules/a
+        quorate_allow_reuse; ls cache.reused cache/go-build/*
+        rm -r project/testdata; quorate_allow_reuse; ls cache/go-build`,
+      prints: ['cache.reused', 'cache/go-build/testexpire.txt'],
+    },
     {
       name: "keeps only Maven's downloads, once in each job",
       files: {

@@ -13,6 +13,7 @@ const OF_LISTING = /^(?:tags|race|[am]san|mod|modfile|compiler|buildvcs)$/;
 /** A path to the work folder that is the same on all workers. The prelude opens that folder as descriptor 7. */
 export const GO_WORK_FOLDER_PATH = '/proc/self/fd/7';
 
+export const FIND_C_FILES = shellCode(readFileSync(new URL('./c-files.sh', import.meta.url), 'utf8'));
 const FUNCTIONS = shellCode(readFileSync(new URL('./go-steps.sh', import.meta.url), 'utf8'));
 
 /** The arguments of `go test`, divided as Go divides them. */
@@ -54,6 +55,7 @@ export class GoCommand {
    */
   get prelude(): string {
     return [
+      FIND_C_FILES,
       FUNCTIONS,
       this.exports,
       `quorate_use_stable_paths ${GO_WORK_FOLDER_PATH}`,

@@ -3,8 +3,10 @@
 
 # `quorate_use_stable_paths PATH` opens the work folder as descriptor 7, and enters the project through that
 # descriptor's path, which on Linux is the same in all runs. The keys of Go's cache contain the folder of each package,
-# and `-trimpath` would keep tests from finding their files.
+# and `-trimpath` would keep tests from finding their files. Go's own cache is shared by all of a user's projects, and
+# does not notice a change of a header outside of a package's folder. So with it, a project with C files keeps its path.
 quorate_use_stable_paths() {
+  [ "$GOCACHE" = "$_work/cache/go-build" ] || [ -z "$(quorate_find_c_files "$_work/project" -print)" ] || return 0
   if [ -z "$QUORATE_TEST_REAL_PATHS" ] && [ -n "$_work" ] && exec 7<"$_work" && [ -d "$1/project" ]; then
     cd "$1${PWD#"$_work"}" || exit
     export PWD

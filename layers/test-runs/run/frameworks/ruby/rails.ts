@@ -19,7 +19,7 @@ export DISABLE_SPRING=1`;
 const TEST_COMMAND = /^(?:t|test(?::(?:all|system|models|controllers|integration|units|functionals))?)$/;
 /** Matches an argument that names a further task, as in `rails test:system test`. */
 const TASK = /^(?:test$|\w+:[a-z])/;
-const NEEDS_CONSENT = 'workers may share more than a database; --workers N divides it';
+const NEEDS_REQUEST = 'workers may share more than a database; --framework rails divides it';
 
 const OBSERVER: Observer = {
   step: (command, whole) => ({
@@ -33,15 +33,16 @@ const OBSERVER: Observer = {
  * and only on request. Each batch loads all files, and is one of the parallel workers of Rails.
  */
 export async function detectRails(request: FrameworkRequest): Promise<Framework | null> {
-  const { command, name, split, needsList, hasConsent } = request;
+  const { command, name, split, needsList } = request;
   const [verb = '', ...args] = findRubyProgram({ command, name }, /^rails$/)?.args ?? [];
   const runsOnlyTests = TEST_COMMAND.test(verb) && (!verb.includes(':') || !args.some((word) => TASK.test(word)));
   if (name !== 'rails' && !runsOnlyTests) return null;
   if (command.some((word) => /^RUBY(?:OPT|LIB)=/.test(word))) throw new NotDivided('it sets RUBYOPT or RUBYLIB');
-  const isRequested = hasConsent === true || split === 'file' || name === 'rails';
-  if (!isRequested && !needsList) throw new NotDivided(NEEDS_CONSENT, OBSERVER);
+  // No other flag is a request, because commands with `--workers` or `--service` may rely on data in their one database.
+  const isRequested = name === 'rails';
+  if (!isRequested && !needsList) throw new NotDivided(NEEDS_REQUEST, OBSERVER);
   const script = `${REQUIRE_PLUGIN}\n${shellWords(command)}`;
-  let reasonToStay = isRequested ? undefined : NEEDS_CONSENT;
+  let reasonToStay = isRequested ? undefined : NEEDS_REQUEST;
   return {
     name: 'rails',
     startupMs: 3000,

@@ -54,24 +54,27 @@ module QuorateRails
       false
     end
 
-    # Returns whether Rails should create databases for this worker. In a service of its own it needs none, unless the
-    # application calls `parallelize`, and so expects them.
+    # Returns whether Rails should create databases for this worker. Those that no other worker uses stay as they are,
+    # with their seeds, unless the application calls `parallelize`, and so expects new ones.
     def own_databases?
       return true if Minitest.parallel_executor.class.name.to_s.start_with?('ActiveSupport::')
 
-      !(ENV.key?('QUORATE_TEST_OWN_SERVICES') && local_databases?)
+      !ActiveRecord::Base.configurations.configs_for(env_name: Rails.env).all? { |config| unshared?(config) }
+    rescue StandardError
+      true
     end
 
-    # Returns whether all databases are certain to be in this worker's network.
-    def local_databases?
-      require 'socket'
-      ActiveRecord::Base.configurations.configs_for(env_name: Rails.env).all? do |config|
-        next config.adapter == 'sqlite3' unless config.host
+    # Returns whether a database is certain to be in this worker's copy of the project, or in one of its services.
+    def unshared?(config)
+      has_services = ENV.key?('QUORATE_TEST_OWN_SERVICES')
+      return config.adapter == 'sqlite3' && (has_services || in_application?(config.database)) unless config.host
 
-        Addrinfo.getaddrinfo(config.host, nil).all? { |one| one.ipv4_loopback? || one.ipv6_loopback? }
-      end
-    rescue StandardError
-      false
+      require 'socket'
+      has_services && Addrinfo.getaddrinfo(config.host, nil).all? { |one| one.ipv4_loopback? || one.ipv6_loopback? }
+    end
+
+    def in_application?(path)
+      !path.start_with?('file:') && File.realdirpath(path, Rails.root).start_with?("#{File.realpath(Rails.root)}/")
     end
 
     def hide_plugin
