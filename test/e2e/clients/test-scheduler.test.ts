@@ -1,5 +1,5 @@
 import { execFileSync, spawn } from 'node:child_process';
-import { chmodSync, existsSync, readFileSync } from 'node:fs';
+import { chmodSync, existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { untilRunning } from '../../../src/client/until-running.ts';
@@ -107,6 +107,19 @@ describe('quorate test on three nodes', () => {
     expect(await testsOfTry({ CI_JOB_ID: '6' })).toBe('');
     project.git('tag', 'v1');
     expect(await testsOfTry({ CI_JOB_ID: '7' })).toBe('ab');
+
+    // A second run of one try does not hide the failure of the first.
+    rmSync(join(shared.path, 'repaired'));
+    expect(await testsOfTry({ CI_JOB_ID: '8', CI_JOB_NAME: 'twice' })).toBe('ab');
+    shared.write({ repaired: '' });
+    expect(await testsOfTry({})).toBe('ab');
+    expect(await testsOfTry({ CI_JOB_ID: '9' })).toBe('b');
+    // Another folder of the project in PATH may hold other programs.
+    project.write({ 'tools/a': '' });
+    expect(await testsOfTry({ CI_JOB_ID: '10' })).toBe('ab');
+    Object.assign(variables, { PATH: `${join(project.path, 'tools')}:${process.env['PATH']}` });
+    expect(await testsOfTry({ CI_JOB_ID: '11' })).toBe('ab');
+    expect(await testsOfTry({ CI_JOB_ID: '12' })).toBe('');
   });
 
   it('shares the caches of tools among suites, and nothing between protected and other refs', async () => {

@@ -56,7 +56,9 @@ export class EarlierTry {
     const { env, files, workers, suite, project } = request;
     const job = [env['CI_SERVER_URL'], env['CI_PIPELINE_ID'], env['CI_JOB_NAME']];
     const variables = files.unlisted.names.filter((name) => !OF_ONE_TRY.test(name)).map((name) => [name, env[name]]);
-    const key = hash('sha256', JSON.stringify([suite, job, inputs, workers, files.cwd, files.env, variables]));
+    // The exports have the folders of PATH that lie in the project.
+    const surroundings = [files.cwd, files.env, files.exports, variables];
+    const key = hash('sha256', JSON.stringify([suite, job, inputs, workers, surroundings]));
     this.#client = client;
     this.#name = { space: CACHE_SPACE, project, name: `test-passed-${key}${cacheSuffix(request)}` };
     this.#id = `${env['CI_JOB_ID']} ${env['QUORATE_ATTEMPT']}`;
@@ -69,21 +71,19 @@ export class EarlierTry {
 
   /** Returns nothing that this very try has stored, because a job that runs its tests twice wants them to run twice. */
   async read(): Promise<PassedTests> {
-    try {
-      const { digest } = await this.#client.names.find(this.#name);
-      const bytes = await readBlob(this.#client, parseName(digest));
-      const text = zstdDecompressSync(bytes, { maxOutputLength: LIMITS.testReusedBytes }).toString();
-      const stored = StoredTry.parse(parseJsonOrNull(text));
-      return new Map(stored.id === this.#id ? [] : stored.passed);
-    } catch {
-      // The record is missing, forbidden or damaged, so all tests run.
-      return new Map();
-    }
+    const stored = await this.#load();
+    return new Map(stored === null || stored.id === this.#id ? [] : stored.passed);
   }
 
-  /** Replaces the record. If that fails, the next try only runs more tests. */
+  /**
+   * Replaces the record. If that fails, the next try only runs more tests. Two runs of one try may differ in something
+   * that the key lacks, such as a secret, so a test must have passed in both.
+   */
   async write(passed: PassedTests): Promise<void> {
-    const bytes = Buffer.from(JSON.stringify({ id: this.#id, passed: [...passed] }));
+    const stored = await this.#load();
+    const passedBefore = stored?.id === this.#id ? new Map(stored.passed) : passed;
+    const kept = [...passed].filter(([id]) => passedBefore.has(id));
+    const bytes = Buffer.from(JSON.stringify({ id: this.#id, passed: kept }));
     if (bytes.length > LIMITS.testReusedBytes) return;
     try {
       const digest = await putBlob(this.#client, zstdCompressSync(bytes));
@@ -91,6 +91,18 @@ export class EarlierTry {
       await this.#client.names.set({ ...this.#name, digest, content: 'blob', ttl });
     } catch (error) {
       if (!isClientError(error)) throw error;
+    }
+  }
+
+  /** Returns null if the record is missing, forbidden or damaged. */
+  async #load(): Promise<z.infer<typeof StoredTry> | null> {
+    try {
+      const { digest } = await this.#client.names.find(this.#name);
+      const bytes = await readBlob(this.#client, parseName(digest));
+      const text = zstdDecompressSync(bytes, { maxOutputLength: LIMITS.testReusedBytes }).toString();
+      return StoredTry.parse(parseJsonOrNull(text));
+    } catch {
+      return null;
     }
   }
 }

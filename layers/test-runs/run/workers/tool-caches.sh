@@ -44,10 +44,11 @@ quorate_link_image() {
 _link() { mkdir -p "$@" && ln -s "$@"; }
 
 # `quorate_link_cache` links the download folders of Cargo, Gradle and Maven to the cache. Settings, credentials and
-# installed programs are not cached.
+# installed programs are not cached. Neither is Gradle's build cache, which holds the results of tests.
 quorate_link_cache() {
   _link "$_cache/cargo/registry" "$_cache/cargo/git" home/.cargo
   _link "$_cache/gradle/caches" "$_cache/gradle/wrapper" "$_cache/gradle/jdks" home/.gradle
+  rm -rf "$_cache"/gradle/caches/build-cache-*
   _link "$_cache/m2/repository" "$_cache/m2/wrapper" home/.m2
   quorate_clean_repository "$_cache/m2/repository"
 }

@@ -470,6 +470,12 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
       prints: ['a.jar', 'a.jar.sha1', 'c.jar'],
     },
     {
+      name: "keeps Gradle's downloads, and not its results",
+      files: { 'cache/gradle/caches/modules-2/a': '', 'cache/gradle/caches/build-cache-1/a': '' },
+      script: '_cache=$PWD/cache; quorate_set_up_caches quorate_link_cache; ls home/.gradle/caches/',
+      prints: ['modules-2'],
+    },
+    {
       name: 'passes on only what has changed in the image',
       files: { 'image/.m2/same': '', 'image/.m2/changed': '' },
       script: `_cache=$PWD/cache _first_home=$PWD/image; touch -t 200001010000 image/.m2/same
