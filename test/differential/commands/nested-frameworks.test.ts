@@ -85,7 +85,7 @@ class T(unittest.TestCase):
     'test_b.py': suite('b', 'a'),
     run: `${session} test_a & ${session} test_b && wait $!`,
   };
-  const run = await runUnasked(files, 'sh run', ['--framework', 'django', '--retries', '0']);
+  const run = await runUnasked(files, 'sh run', ['--framework', 'django']);
   expect({ code: run.code, cases: run.cases.length }, run.printed).toEqual({ code: 0, cases: 2 });
 });
 

@@ -80,6 +80,7 @@ describe('with Rails', needs('rails'), () => {
       runScript({ ...application(helper, database), ...tests }, command, ['--framework', 'rails']);
     expect((await runWith('')).cases).toEqual(['ATest#test_has_seeds passed', 'BTest#test_has_seeds passed']);
     expect((await runWith('parallelize(workers: 2)')).code).toBe(1);
+    expect((await runWith('parallelize_setup { Cart.delete_all }')).code).toBe(1);
     // SQLite ignores the host, which stands for a server.
     const withServices = 'env QUORATE_TEST_OWN_SERVICES=1 ruby bin/rails test';
     expect((await runWith('', 'db/test.sqlite3, host: 127.0.0.1', withServices)).code).toBe(0);

@@ -55,13 +55,20 @@ module QuorateRails
     end
 
     # Returns whether Rails should create databases for this worker. Those that no other worker uses stay as they are,
-    # with their seeds, unless the application calls `parallelize`, and so expects new ones.
+    # with their seeds, unless the application calls `parallelize` or `parallelize_setup`, and so expects new ones.
     def own_databases?
       return true if Minitest.parallel_executor.class.name.to_s.start_with?('ActiveSupport::')
+      return true if setup_hooks?
 
       !ActiveRecord::Base.configurations.configs_for(env_name: Rails.env).all? { |config| unshared?(config) }
     rescue StandardError
       true
+    end
+
+    # Returns whether parallel workers have another hook than the one that creates their databases.
+    def setup_hooks?
+      files = ActiveSupport::Testing::Parallelization.after_fork_hooks.map { |hook| hook.source_location.first }
+      files.any? { |file| !file.end_with?('active_record/test_databases.rb') }
     end
 
     # Returns whether a database is certain to be in this worker's copy of the project, or in one of its services.
