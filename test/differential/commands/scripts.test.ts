@@ -441,10 +441,9 @@ def once(name):
     return not os.path.exists(path) and open(path, 'w')
 def test_row(): assert once('row')`;
     const flaky = "from test_a import once\ndef test_flaky(): assert not once('tried')";
-    const run = await runUnasked(
-      { 'test_a.py': tests, 'test_b.py': flaky, run: `${PYTHON} -m pytest && ${note('after')}` },
-      'sh run',
-    );
+    const files = { 'test_a.py': tests, 'test_b.py': flaky, run: `${PYTHON} -m pytest && ${note('after')}` };
+    expect(await runUnasked(files, 'sh run')).toMatchObject({ code: 1, log: [] });
+    const run = await runUnasked(files, 'sh run', ['--filter', 'test']);
     expect(run.log, run.printed).toEqual([]);
     expect(run.printed).toContain('if its tests can run only once');
   });

@@ -2,8 +2,7 @@ import { randomInt, randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { readTextOrEmpty } from '../../../../node/platform/fs/files.ts';
-import type { BatchResults, Test, TestResult } from '../../../../src/testing/test.ts';
-import { skipIfFailed } from './common/ignored-failures.ts';
+import type { Test } from '../../../../src/testing/test.ts';
 import {
   type Configured,
   type FinalPart,
@@ -34,7 +33,6 @@ const MODULES = {
   'quorate_step.py': readFileSync(new URL('./plugins/python/quorate_step.py', import.meta.url), 'utf8'),
   'quorate_tox.py': readFileSync(new URL('./plugins/python/quorate_tox.py', import.meta.url), 'utf8'),
   'quorate_unittest.py': readFileSync(new URL('./plugins/python/quorate_unittest.py', import.meta.url), 'utf8'),
-  'quorate_xdist.py': readFileSync(new URL('./plugins/python/quorate_xdist.py', import.meta.url), 'utf8'),
   'sitecustomize.py': readFileSync(new URL('./plugins/python/sitecustomize.py', import.meta.url), 'utf8'),
 };
 const FIND_MODULES = 'export PYTHONPATH="$QUORATE_TEST_IN${PYTHONPATH:+:$PYTHONPATH}"';
@@ -70,6 +68,31 @@ const OBSERVER: Observer = {
     return { script: `${script}\n${withOwnPath(command)}`, files };
   },
 };
+
+/**
+ * Returns an observer that also returns the coverage, and keeps the seeds in a retry, as batches do.
+ * @param isMeasured whether the command is `coverage run`
+ */
+function observerInPlace(seed: number, isMeasured: boolean): Observer {
+  return {
+    step(command, test) {
+      // Django's flag has an optional value.
+      const lacksSeed = (word: string, at: number): boolean =>
+        word === '--shuffle' && command.includes('test') && !/^\d+$/.test(command[at + 1] ?? '');
+      const { script, files } = OBSERVER.step(
+        command.map((word, at) => (lacksSeed(word, at) ? `${word}=${seed}` : word)),
+        test,
+      );
+      const request = JSON.stringify({ step: 'observe', observed: test, returnsCoverage: true, seed });
+      const lines = [`export ${hashSeedOf(seed)}`, ...(isMeasured ? [COVERAGE_RUN] : []), script];
+      return { script: lines.join('\n'), files: { ...files, 'request.json': request } };
+    },
+  };
+}
+
+function hashSeedOf(seed: number): string {
+  return `PYTHONHASHSEED="\${PYTHONHASHSEED:-${seed}}"`;
+}
 
 export async function detectPytest(request: FrameworkRequest): Promise<Framework | null> {
   const found = findFramework(request, /^(-m)?py\.?test(-3)?$/);
@@ -113,7 +136,7 @@ function pythonFramework(
   found: ProgramInvocation | null,
   request: FrameworkRequest,
 ): Omit<Framework, 'startupMs'> {
-  const { command, split, env, needsList, isFollowed, runsAll } = request;
+  const { command, split, env, needsList, isFollowed } = request;
   const { program = [], args = [] } = found ?? {};
   if (program.some((word) => /^-[bBdOPqsuv]*[IES]/.test(word)))
     throw new NotDivided('Python loads no plugin with -I, -E or -S');
@@ -128,11 +151,11 @@ function pythonFramework(
   const isMeasured = findProgram(program, /^(-m|python3-)?coverage[-\d.]*$/) !== null;
   const withUsersDataFile = [
     // All batches share one hash seed, so that parameters that come from a set have the same order in each of them.
-    `${FIND_MODULES} QUORATE_TEST_PYTHON=${name} PYTHONHASHSEED="\${PYTHONHASHSEED:-${common.seed}}"`,
+    `${FIND_MODULES} QUORATE_TEST_PYTHON=${name} ${hashSeedOf(common.seed)}`,
     ...(isMeasured ? [COVERAGE_RUN] : []),
     withOwnPath(command),
   ].join('\n');
-  const script = isMeasured && !runsAll ? `${OWN_DATA_FILE}\n${withUsersDataFile}` : withUsersDataFile;
+  const script = isMeasured ? `${OWN_DATA_FILE}\n${withUsersDataFile}` : withUsersDataFile;
   let listed = new Map<string, readonly Test[]>();
   let configured: Configured = {};
   let isOneUnit = false;
@@ -141,8 +164,7 @@ function pythonFramework(
     const siblings = [...new Set(batch.map(familyOf))].flatMap((family) => listed.get(family) ?? []);
     const excluded = siblings.flatMap(({ id }) => (ids.has(id) ? [] : id));
     const tests = batch.map(({ id, unit }) => ({ id, unit }));
-    const isPartial = step === 'batch' && listed.values().some((some) => some.some(({ id }) => !ids.has(id)));
-    return JSON.stringify({ ...common, step, needsList, isFollowed, runsAll, isPartial, isOneUnit, tests, excluded });
+    return JSON.stringify({ ...common, step, needsList, isFollowed, isOneUnit, tests, excluded });
   };
   const lastStep = (task: 'conclude' | 'report', parts: readonly FinalPart[]): TestStep | null => {
     const data = parts.flatMap((part, at) => Object.entries(part).map(([file, text]) => [`${at}-${file}`, text]));
@@ -157,6 +179,7 @@ function pythonFramework(
   return {
     name,
     sharesProcess: true,
+    observer: observerInPlace(common.seed, isMeasured),
     ...(common.updates && { updatesFiles: true }),
     installed: READS_CACHE.test(flags) ? [...environments, '.pytest_cache'] : environments,
     list: { script, files: { ...MODULES, 'request.json': requestFor('list') } },
@@ -179,26 +202,7 @@ function pythonFramework(
     run: (tests) => ({ script, files: { ...MODULES, 'request.json': requestFor('batch', tests) } }),
     conclude: (parts) => lastStep('conclude', parts),
     ...(isFollowed && { report: (parts) => lastStep('report', parts) }),
-    async readResults(tests, result) {
-      const read = await readResults(tests, result);
-      // This process has run all tests as it would alone, so its exit code counts. A hook of pytest may have changed that.
-      const isExcused = runsAll === true && startsOnce && !isOneUnit && result.exitCode === 0;
-      return isExcused ? asPassed(tests, read) : read;
-    },
-  };
-}
-
-/** Returns the results of a process that has passed, although tests may have failed or `pytest.exit` has left them out. */
-function asPassed(tests: readonly Test[], { unfinished: _, ...read }: BatchResults): BatchResults {
-  const message = 'the session has ended with exit code 0 before its result';
-  const leftOut = ({ id, suite, name }: Test): TestResult => ({
-    ms: 0,
-    cases: [{ suite, name: name ?? id, status: 'skipped', ms: 0, message }],
-  });
-  const results = tests.map((test) => [test.id, read.results.get(test.id) ?? leftOut(test)] as const);
-  return {
-    ...read,
-    results: new Map(results.map(([id, one]) => [id, { ...one, cases: one.cases.map(skipIfFailed) }])),
+    readResults,
   };
 }
 

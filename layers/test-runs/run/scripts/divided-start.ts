@@ -107,6 +107,7 @@ export class DividedStart implements Entering {
   };
   readonly #options: DividedStartOptions;
   #haveTestsRun = false;
+  #lacksTests = false;
   #highestExitCode = 1;
   /** Whether the latest batch in place has left out tests or cases, as a recheck does, and whether it has failed. */
   #lastBatch = { isPartial: false, hasFailed: false };
@@ -171,7 +172,10 @@ export class DividedStart implements Entering {
     const framework = labelled(this.isInPlace ? this.#watchingParts(asOneUnit(chosen)) : chosen, label, folder);
     const endsAtCrash = this.runsAll || (this.#options.isRepeated === true && !quarantine.isQuarantined);
     try {
-      return await dispatchTests(own, { ...framework, endsAtCrash }, site, signal);
+      const scheduler = await dispatchTests(own, { ...framework, endsAtCrash }, site, signal);
+      if (!this.#lacksTests) return scheduler;
+      this.scheduler = null;
+      throw new NoTests();
     } catch (error) {
       // The framework explains such a failure best when it runs by itself.
       if (error instanceof StepFailed || error instanceof WorkerLost)
@@ -250,7 +254,8 @@ export class DividedStart implements Entering {
           const isFirst = !this.#changes.has(path);
           this.#changes.set(path, { owner: isFirst ? script : null, isReport: isFirst && step.writesReports === true });
         }
-        return ran;
+        this.#lacksTests = (await this.framework.lacksTests?.(ran)) === true;
+        return this.#lacksTests ? { ...ran, exitCode: 0 } : ran;
       },
       reset: async (signal) => {
         await workspace.reset(signal);

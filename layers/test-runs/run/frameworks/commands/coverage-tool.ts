@@ -4,7 +4,7 @@ import { shellCode } from '../../../../../src/base/shell-code.ts';
 import type { Detect, FinalPart, Framework, FrameworkRequest, TestStep } from '../common/framework.ts';
 import { findFramework, type FlagArities, lastFlagValue, shellWords, withoutFlags } from '../common/invocation.ts';
 import { JAVASCRIPT_FRAMEWORK, SET_PATH } from '../javascript/node-plugin.ts';
-import { NotDivided } from '../common/not-divided.ts';
+import { NotDivided, type Observer } from '../common/not-divided.ts';
 import { withReasonFirst } from '../common/step-files.ts';
 import { joinSteps } from './sub-steps.ts';
 import { textOfFiles } from './whole-command.ts';
@@ -26,11 +26,10 @@ const COUNTS_OTHER_FILES = /allow-?external|exclude-?node-?modules|!\S*node_modu
 
 const CHECKS: FlagArities = { '--100': 0, '--checkCoverage': 0 };
 const NO_CHECKS = '--100=false --check-coverage=false';
+const REPORTS: FlagArities = { ...CHECKS, '--reporter': 1, '-r': 1 };
 const REPLACED: FlagArities = {
-  ...CHECKS,
+  ...REPORTS,
   '--cache': 0,
-  '--reporter': 1,
-  '-r': 1,
   '--reportDir': 1,
   '--reportsDir': 1,
   '-o': 1,
@@ -42,6 +41,7 @@ const IN_BATCH = [
   `${NO_CHECKS} --cache=false --reporter=lcovonly`,
   '--report-dir="$QUORATE_TEST_IN/tool-report" --temp-directory="$QUORATE_TEST_IN/tool-data"',
 ].join(' ');
+const LCOV = '"$QUORATE_TEST_OUT/coverage-tool.lcov"';
 const FUNCTIONS = shellCode(readFileSync(new URL('./coverage-tool.sh', import.meta.url), 'utf8'));
 
 /**
@@ -84,14 +84,30 @@ export async function detectCoverageTool(request: FrameworkRequest, detect: Dete
     const ofFramework = framework[task]?.(parts.map(({ [DATA]: _, ...rest }) => rest));
     return ofFramework ? joinSteps([own, ofFramework]) : own;
   };
+  // After an observed run, the tool has its data where the user wants them, and can print them as LCOV.
+  const printLcov = `${tool(['report', ...withoutFlags(flags, REPORTS)])} ${NO_CHECKS} --reporter=text-lcov`;
+  const { observer } = framework;
   return {
     ...framework,
+    ...(observer && {
+      observer: followedBy(observer, `${printLcov} >${LCOV} 2>/dev/null && [ -s ${LCOV} ] || rm -f ${LCOV}`),
+    }),
     startupMs: framework.startupMs + STARTUP_MS,
     list: measured(framework.list),
     select: undefined,
     run: (tests) => measured(framework.run(tests), 'quorate_save_coverage $?'),
     conclude: (parts) => merged('conclude', parts),
     report: (parts) => merged('report', parts),
+  };
+}
+
+/** Returns an observer that runs a script after the command, and keeps the command's exit code. */
+function followedBy(observer: Observer, script: string): Observer {
+  return {
+    step(command, test) {
+      const step = observer.step(command, test);
+      return { ...step, script: `${step.script}\n_code=$?\n${script}\nexit $_code` };
+    },
   };
 }
 

@@ -12,6 +12,7 @@ import { startsOwnProgram } from './own-program.ts';
 import { shapeOf } from './script-steps.ts';
 import { scriptFramework } from './script.ts';
 import { detectTox } from './tox.ts';
+import { unchanged } from './unchanged.ts';
 import { orWhole, undivided } from './whole-command.ts';
 
 /**
@@ -39,11 +40,13 @@ export async function detectCommand(request: FrameworkRequest, detect: Detect): 
   const framework =
     direct ?? detectCtest(request, (reason) => undivided(request, reason)) ?? (await detectGoogleTestInScript(request));
   if (framework !== null) return { ...framework, launchers: findLaunchers(request.command, request.folder) };
-  const detectStart: Script['detect'] = ({ command, folder, env, runsAll }) => {
+  const detectStart: Script['detect'] = async ({ command, folder, env, runsAll }, id) => {
     const ofWorker = Object.entries(env).filter(([name]) => !OF_MACHINE.test(name));
     const ofUser = Object.entries(request.env ?? {}).filter(([name]) => OF_MACHINE.test(name));
     const place = { folder: resolve(request.folder, folder), env: Object.fromEntries([...ofWorker, ...ofUser]) };
-    return detectAny({ ...request, ...place, command, name: null, isFollowed: true, runsAll });
+    const ofStart = { ...request, ...place, command, name: null, isFollowed: true, runsAll };
+    const found = await detectAny(ofStart);
+    return runsAll && found?.observer ? unchanged(ofStart, found, id) : found;
   };
   return scriptFramework(request, detectStart);
 }

@@ -99,10 +99,20 @@ export function wholeCommand(command: WholeCommand, reason: string | null, obser
 }
 
 /** Returns the framework that runs a command whole, after the command's own framework has refused to divide it. */
-export function undivided(request: FrameworkRequest, { message, observer }: NotDivided): Framework {
-  const { command, folder } = request;
-  const id = commandText(command);
-  const whole = wholeCommand({ id, script: shellWords(command), source: id, folder }, message, observer);
+export function undivided({ command, folder }: FrameworkRequest, { message, observer }: NotDivided): Framework {
+  return runningWhole({ id: commandText(command), command, folder }, message, observer);
+}
+
+/**
+ * Returns the framework that runs the command of a framework as one test with this id.
+ * @param reason why it is not divided, or null if no notice should say so
+ */
+export function runningWhole(
+  { id, command, folder }: Pick<FrameworkRequest, 'command' | 'folder'> & { readonly id: string },
+  reason: string | null,
+  observer?: Observer,
+): Framework {
+  const whole = wholeCommand({ id, script: shellWords(command), source: id, folder }, reason, observer);
   if (observer === undefined) return whole;
   const { script, files = {} } = observer.step(command, id);
   return { ...whole, run: () => ({ ...runWhole(script), files }) };

@@ -2,6 +2,7 @@ import type { BatchResults, Test } from '../../../../../src/testing/test.ts';
 import type { PythonLauncher } from '../../project/launched-environment.ts';
 import type { PulledFolder } from '../../settings/android-settings.ts';
 import type { TestPatterns } from '../../settings/settings.ts';
+import type { Observer } from './not-divided.ts';
 
 /**
  * A POSIX shell script that runs in the folder of the project, on any machine. It finds these folders:
@@ -130,6 +131,8 @@ export interface Framework {
     /** How the video of a batch is ended. If it is absent, batches record no video. */
     readonly recording?: Recording | undefined;
   };
+  /** Reports the cases of the unchanged command. With it, a script's tests that need no list run as they do alone. */
+  readonly observer?: Observer;
   /** The step that lists the tests. */
   readonly list: TestStep;
   /**
@@ -175,6 +178,8 @@ export interface Framework {
    * print the same NETWORK and PORT, only one gets batches.
    */
   findPorts?(): TestStep | null;
+  /** Returns whether a batch has failed only because there are no tests, for a framework that lists none before. */
+  lacksTests?(result: TestStepResult): Promise<boolean>;
   /**
    * Returns the results that can be read, even if files are missing or damaged. It is also called while the step runs,
    * so it must have no side effects. The caller fails the run if the exit code is not 0 although no test has failed.
@@ -226,9 +231,13 @@ export interface Script {
   /**
    * Returns the framework of a process that the script has started, or null if the process is no framework.
    * @param start the process, whose folder is relative to that of the script
+   * @param id the id of its tests if they run as one, which must be the same on all workers
    * @throws NotDivided if the framework cannot divide the process's command
    */
-  detect(start: Required<Pick<FrameworkRequest, 'command' | 'folder' | 'env' | 'runsAll'>>): Promise<Framework | null>;
+  detect(
+    start: Required<Pick<FrameworkRequest, 'command' | 'folder' | 'env' | 'runsAll'>>,
+    id: string,
+  ): Promise<Framework | null>;
 }
 
 /** What a framework knows only after it has listed the tests. */
@@ -275,8 +284,8 @@ export interface FrameworkRequest {
    */
   readonly isFollowed?: boolean;
   /**
-   * Whether all tests of the command run in one batch, in their place in a script. The framework then keeps its own
-   * order, limit of failures, coverage and reports, and no further step starts it to merge anything. A batch that
+   * Whether all tests of the command run in one batch, in their place in a script. A framework without an
+   * `observer` then keeps its own order, limit of failures, coverage and reports, and no further step starts it to merge anything. A batch that
    * examines a failure may have fewer tests, and must then check no coverage.
    */
   readonly runsAll?: boolean;

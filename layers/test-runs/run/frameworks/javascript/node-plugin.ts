@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
@@ -135,6 +136,7 @@ export function pluginSteps(plugin: NodePlugin): Omit<Framework, 'name' | 'start
   const { list, run, merge, startsServers, ...request } = plugin;
   let listing: PluginListing = { notices: [] };
   let listed: readonly Test[] = [];
+  const orderFile = `order-${randomUUID()}`;
   const mergeStep = (task: 'conclude' | 'report', parts: readonly FinalPart[]): TestStep | null => {
     if (merge === undefined || listing.undivided !== undefined || parts.length === 0) return null;
     const texts = parts.flatMap((part) => Object.values(part));
@@ -145,6 +147,7 @@ export function pluginSteps(plugin: NodePlugin): Omit<Framework, 'name' | 'start
   };
   return {
     installed: ['node_modules'],
+    observer: { step: (command, whole) => withPlugins({ script: startOf(command) }, { whole, orderFile }) },
     list: withPlugins({ script: list }, request),
     async readList(result) {
       listing = await readListing(result);

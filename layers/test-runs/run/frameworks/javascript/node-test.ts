@@ -1,7 +1,7 @@
 import { UsageError } from '../../../../../node/client/usage-error.ts';
 import type { Framework, FrameworkRequest } from '../common/framework.ts';
 import { findFramework, type FlagArities, lastFlagValue, shellWords, withoutFlags } from '../common/invocation.ts';
-import { NotDivided } from '../common/not-divided.ts';
+import { NotDivided, type Observer } from '../common/not-divided.ts';
 import { pluginSteps, SET_PATH, withPlugins } from './node-plugin.ts';
 
 const UNDIVIDED = /^--(test-(shard|rerun-failures)|experimental-.*config-file)\b/;
@@ -30,11 +30,11 @@ export async function detectNodeTest(request: FrameworkRequest): Promise<Framewo
   const observed = (words: readonly string[]): string => `${SET_PATH}\n${shellWords(words)} ${addedReporters(args)}`;
   const threshold = args.find((word) => /^--test-coverage-(lines|branches|functions)/.test(word));
   const flag = args.find((word) => UNDIVIDED.test(word)) ?? (request.needsList ? undefined : threshold);
-  if (flag !== undefined)
-    throw new NotDivided(`it uses ${flag}`, {
-      step: (command, whole) =>
-        withPlugins({ script: `${observed(command.slice(0, -args.length))} ${shellWords(args)}` }, { whole }),
-    });
+  const observer: Observer = {
+    step: (command, whole) =>
+      withPlugins({ script: `${observed(command.slice(0, -args.length))} ${shellWords(args)}` }, { whole }),
+  };
+  if (flag !== undefined) throw new NotDivided(`it uses ${flag}`, observer);
   const listed = shellWords(withoutFlags(args, { ...REPORTERS, ...OWN_PROCESS }));
   return {
     name: 'node',
@@ -59,6 +59,7 @@ export async function detectNodeTest(request: FrameworkRequest): Promise<Framewo
         return { script: `${observed(program)} --test-concurrency=1 ${shellWords(words)}` };
       },
     }),
+    observer,
   };
 }
 

@@ -30,7 +30,7 @@ export async function detectPlaywright(request: FrameworkRequest): Promise<Frame
   const found = findNodeTool(request, 'playwright', UNDIVIDED);
   if (found === null || (!found.isWrapped && found.args[0] !== 'test')) return null;
   const args = withoutFlags(found.args, { '--ui': 0, '--': 0 });
-  const batchArgs = request.runsAll ? args : [...withoutFlags(args, { '-x': 0 }), '--max-failures=0'];
+  const batchArgs = [...withoutFlags(args, { '-x': 0 }), '--max-failures=0'];
   const command = `${found.start} ${shellWords(batchArgs)}`;
   const updatesFiles = (lastFlagValue(found.args, /^(-u|--update-snapshots)$/) ?? 'none') !== 'none';
   const reporters = lastFlagValue(found.args, /^--reporter$/);
@@ -59,7 +59,7 @@ ${found.start} merge-reports "$QUORATE_TEST_IN/blobs" ${flags.map(quote).join(' 
         allowsEmpty: found.args.some((word) => /^--(pass-with-no-tests|only-changed)/.test(word)),
       },
       list: `${found.start} ${shellWords(args)} --list --reporter=list --pass-with-no-tests`,
-      run: (tests, listing, listed) => batchOf({ command, runsAll: request.runsAll === true }, tests, listing, listed),
+      run: (tests, listing, listed) => batchOf(command, tests, listing, listed),
       merge,
       startsServers: ({ playwright }) => playwright?.hasServers === true,
     }),
@@ -68,7 +68,7 @@ ${found.start} merge-reports "$QUORATE_TEST_IN/blobs" ${flags.map(quote).join(' 
 
 /** Returns the step of a batch. The one with the unlisted tests selects them by leaving out those of other batches. */
 function batchOf(
-  { command, runsAll }: { readonly command: string; readonly runsAll: boolean },
+  command: string,
   tests: readonly Test[],
   { playwright }: PluginListing,
   listed: readonly Test[],
@@ -79,11 +79,9 @@ function batchOf(
   const omitted = [...others.map(lineOf), ...tests.flatMap(({ omits = [] }) => omits)].join('\n');
   const script = `${command} ${BATCH} ${OUTPUT}${runsUnlisted ? '' : SELECTION}${omitted && OMISSION}`;
   return {
-    // A batch with all tests writes the user's reports itself, also if it stops early.
-    script:
-      playwright?.mergesReports && !runsAll
-        ? `${BLOBS}\n${SET_BLOB_FILE}\n${script} --reporter=list,blob\n${RETURN_BLOB}`
-        : script,
+    script: playwright?.mergesReports
+      ? `${BLOBS}\n${SET_BLOB_FILE}\n${script} --reporter=list,blob\n${RETURN_BLOB}`
+      : script,
     files: { tests: tests.map(lineOf).join('\n'), omitted },
   };
 }

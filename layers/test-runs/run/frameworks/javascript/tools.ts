@@ -39,8 +39,8 @@ export async function detectJest(request: FrameworkRequest): Promise<Framework |
 }
 
 function optionsOf(request: FrameworkRequest): Readonly<Record<string, unknown>> {
-  const { needsList, hasPools, isFollowed, runsAll, splitsOnlyToFilter } = request;
-  return { needsList, hasPools, isFollowed, runsAll, splitsOnlyToFilter };
+  const { needsList, hasPools, isFollowed, splitsOnlyToFilter } = request;
+  return { needsList, hasPools, isFollowed, splitsOnlyToFilter };
 }
 
 /**
@@ -77,7 +77,7 @@ export async function detectVitest(request: FrameworkRequest): Promise<Framework
 
 /**
  * Returns the framework for mocha, or null for any other command. Only one worker may list, because loading the files
- * may open a port. So it has `select` only if one process runs all tests.
+ * may open a port. So it has no `select`.
  */
 export async function detectMocha(request: FrameworkRequest): Promise<Framework | null> {
   const found = findNodeTool(request, 'mocha', UNDIVIDED.mocha);
@@ -88,7 +88,6 @@ export async function detectMocha(request: FrameworkRequest): Promise<Framework 
     name: 'mocha',
     startupMs: 400,
     exitsWithFailureCount: true,
-    ...(request.runsAll === true && !found.isWrapped && { select: selectionOf }),
     ...pluginSteps({ split: request.split, options: optionsOf(request), list }),
   };
 }

@@ -3,7 +3,7 @@
 /** @import { CaseResult, Test } from '../../../../../src/testing/test.ts' */
 
 const { appendFileSync, existsSync, mkdirSync, openSync, readFileSync, writeFileSync } = require('node:fs');
-const { join, relative } = require('node:path');
+const { dirname, join, relative } = require('node:path');
 const { onSpawn } = require('./child-processes.cjs');
 
 const { QUORATE_TEST_IN: IN, QUORATE_TEST_OUT: OUT, QUORATE_TEST_WORKER, QUORATE_TEST_WORKERS } = process.env;
@@ -14,8 +14,16 @@ const FORMATTERS =
 
 /** @typedef {Pick<Test, 'id' | 'group' | 'unit' | 'omits'>[]} Selection */
 /** @typedef {'conclude' | 'report' | 'findPorts'} Task */
-/** @type {{ tests?: Selection, whole?: string, task?: Task, split?: 'file' | 'test' | null, options?: object, listing?: object }} */
-const { tests, whole, task, split, options = {}, listing } = JSON.parse(readFileSync(join(IN, 'batch.json'), 'utf8'));
+/** @type {{ tests?: Selection, whole?: string, orderFile?: string, task?: Task, split?: 'file' | 'test' | null, options?: object, listing?: object }} */
+const {
+  tests,
+  whole,
+  orderFile,
+  task,
+  split,
+  options = {},
+  listing,
+} = JSON.parse(readFileSync(join(IN, 'batch.json'), 'utf8'));
 
 const events = openSync(join(OUT, 'events.jsonl'), 'a');
 const project = process.cwd();
@@ -55,8 +63,6 @@ exports.split = split;
 exports.isSplitRequested = Boolean(split) && !options.splitsOnlyToFilter;
 /** The options that were derived from the command line (`NodePlugin.options`). */
 exports.options = options;
-/** Whether this process has all tests, so that the tool keeps its own order, limit of failures and coverage. */
-exports.runsAll = Boolean(options.runsAll && !tests?.some(({ omits }) => omits));
 /** @type {(file: string) => string} */
 exports.pathOf = (file) => relative(project, file);
 /** @type {(name: string | undefined, file: string) => string} */
@@ -117,6 +123,27 @@ exports.limitFailures = (failures) => {
   if (failures > 0) exports.emit('limit', { failures: Number(failures) });
 };
 
+/**
+ * Makes a sequencer keep the order of its first attempt in a retry. The tool's cache would put the failed files first,
+ * which then pass if they fail only after another file.
+ * @param {{ prototype: { sort: Function } }} Sequencer
+ * @param {(file: any) => string} idOf
+ */
+exports.keepFirstOrder = ({ prototype }, idOf) => {
+  if (!orderFile) return;
+  const path = join(process.env.QUORATE_TEST_BUILD, orderFile);
+  const { sort } = prototype;
+  prototype.sort = async function (...args) {
+    const files = await sort.apply(this, args);
+    const earlier = existsSync(path) ? JSON.parse(readFileSync(path, 'utf8')) : [];
+    const ids = [...new Set([...earlier, ...files.map(idOf)])];
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, JSON.stringify(ids));
+    const positions = new Map(ids.map((id, at) => [id, at]));
+    return files.sort((a, b) => positions.get(idOf(a)) - positions.get(idOf(b)));
+  };
+};
+
 /** The unit of all files that run in one process, because they may rely on their order or on being alone. */
 exports.SERIAL = 'serial files';
 exports.THRESHOLDS = 'its coverage thresholds need all tests';
@@ -126,7 +153,6 @@ exports.THRESHOLDS = 'its coverage thresholds need all tests';
  * @type {(setting: string | false | undefined) => string | undefined}
  */
 exports.serialNotice = (setting) => {
-  if (exports.runsAll) return undefined;
   if (setting === exports.THRESHOLDS) return `the command runs on one worker, because ${setting}`;
   return setting && !exports.isSplitRequested
     ? `files run on one worker because of ${setting}; to divide them, add --split file`
@@ -139,9 +165,6 @@ exports.listFiles = (files, serialSetting, configured) => {
   const listed = files.map((file) => ({ ...file, group: file.id, name: null, unit: notice && exports.SERIAL }));
   exports.list(listed, { ...configured, notices: [files.length > 1 && notice] });
 };
-
-/** Returns whether this process has a batch, or will get one after its listing. */
-exports.mayRunBatch = () => Boolean(tests) || existsSync(join(IN, 'selection'));
 
 /** Blocks after the list until this process gets a batch. Returns false if it has nothing to run. */
 exports.awaitSelection = () => {

@@ -140,9 +140,7 @@ module.exports = class {
     const { failure, uncheckedKeysByFile = [], filesRemovedList = [] } = total.snapshot;
     // The reporter of the coverage comes after this one.
     if (batch.tests) process.on('exit', () => total.coverageMap && saveCoverage(total.coverageMap));
-    // Failed tests lower the coverage. If all run in their place, a whole run must pass later anyway.
-    const isChecked = batch.tests && !batch.options.runsAll;
-    for (const reporters of isChecked ? loaded('@jest/reporters') : []) watchThresholds(reporters.exports);
+    for (const reporters of batch.tests ? loaded('@jest/reporters') : []) watchThresholds(reporters.exports);
     const files = [...uncheckedKeysByFile.map(({ filePath }) => filePath), ...filesRemovedList].map(batch.pathOf);
     if (failure && files.length > 0) batch.emit('error', { text: `obsolete snapshots of ${files.join(', ')}` });
   }

@@ -50,10 +50,10 @@ function withPlugin(config) {
   const coverageDirectory = staysInProject ? config.coverageDirectory : batch.PARTIAL_COVERAGE;
   const coverageReporters = [...config.coverageReporters, batch.lcovReporter(coverageDirectory)];
   const observed = { ...config, reporters, coverageDirectory, coverageReporters };
+  if (batch.whole && config.testSequencer.includes('/@jest/test-sequencer/'))
+    batch.keepFirstOrder(require(config.testSequencer).default, idOf);
   // A verbose jest does not give reporters what the tests print.
-  return batch.whole
-    ? observed
-    : { ...observed, testSequencer: __filename, maxWorkers: 1, bail: batch.runsAll ? config.bail : 0, verbose: false };
+  return batch.whole ? observed : { ...observed, testSequencer: __filename, maxWorkers: 1, bail: 0, verbose: false };
 }
 
 /**
@@ -83,7 +83,7 @@ const hasThresholds = (config = jest.users) =>
  */
 function mergesCoverage(config = jest.users) {
   // Each pool must meet the thresholds by itself.
-  if (batch.options.runsAll || (hasThresholds(config) && batch.options.hasPools)) return false;
+  if (hasThresholds(config) && batch.options.hasPools) return false;
   return config.collectCoverage && config.coverageProvider === 'babel';
 }
 
@@ -115,7 +115,7 @@ async function usersSequencer(options) {
 async function list(found, workers, options) {
   const { testSequencer, reporters, testResultsProcessor } = jest.users;
   if (found.length === 0) batch.runWhole('jest finds no tests');
-  const thresholds = hasThresholds() && !mergesCoverage() && !batch.runsAll && batch.THRESHOLDS;
+  const thresholds = hasThresholds() && !mergesCoverage() && batch.THRESHOLDS;
   if (thresholds && !batch.options.needsList) batch.runWhole(thresholds);
   if (Number(jest.users.testFailureExitCode) !== 1) batch.runWhole('it sets `testFailureExitCode`');
   const configs = [jest.users, ...found.map(({ context }) => context.config)];
@@ -128,7 +128,7 @@ async function list(found, workers, options) {
     (found.some(({ context }) => !context.config.runner.includes('/jest-runner/')) && 'a runner') ||
     batch.unknownReporter([...(reporters ?? []), testResultsProcessor]);
   // A sequencer may also leave files out.
-  const files = serial || batch.runsAll ? await (await usersSequencer(options)).sort(found) : found;
+  const files = serial ? await (await usersSequencer(options)).sort(found) : found;
   const listed = files.map((one) => ({ id: idOf(one), suite: batch.pathOf(one.path) }));
   batch.limitFailures(jest.users.bail);
   batch.listFiles(listed, serial, { defersThresholds: hasThresholds() && mergesCoverage() });
@@ -191,7 +191,7 @@ module.exports = class {
    */
   async sort(files) {
     if (batch.task) await mergeCoverage();
-    if (!batch.runsAll) files.sort((a, b) => (idOf(a) < idOf(b) ? -1 : 1));
+    files.sort((a, b) => (idOf(a) < idOf(b) ? -1 : 1));
     const workers = await requestedWorkers().catch(() => (jest.users.maxWorkers === 1 ? '1' : ''));
     if (batch.isListing()) await list(files, workers, this.options);
     if (usesChildrenAlone(files, workers)) endLateWork(files.length);
@@ -201,13 +201,10 @@ module.exports = class {
     const selected = files.filter((file) => order.has(idOf(file)));
     selected.map(idOf).forEach(batch.expect);
     enterPhase('globalHooks');
-    if (batch.runsAll) this.users = await usersSequencer(this.options);
     // jest would begin a retry with the failed files, which then pass if they fail only after another file.
     return selected.sort((a, b) => order.get(idOf(a)) - order.get(idOf(b)));
   }
 
-  /** Records the failures and timings for later starts of jest, if they are those of all tests. */
-  cacheResults(...args) {
-    this.users?.cacheResults(...args);
-  }
+  /** A batch has only some of the tests, so it records no failures or timings for later starts of jest. */
+  cacheResults() {}
 };

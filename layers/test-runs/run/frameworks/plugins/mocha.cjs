@@ -49,12 +49,7 @@ function list(runner, { exit, parallel, passOnFailingTestSuite, file = [], repor
     (exits && '--exit') ||
     batch.unknownReporter([reporter]);
   // If one batch has all files, only mocha itself can stop early.
-  if (
-    runner.suite.bail() &&
-    !batch.split &&
-    !batch.runsAll &&
-    (serial || (process.env.QUORATE_TEST_WORKERS ?? '1') === '1')
-  )
+  if (runner.suite.bail() && !batch.split && (serial || (process.env.QUORATE_TEST_WORKERS ?? '1') === '1'))
     batch.runWhole('it uses --bail; to divide it, add --split file');
   if (runner.suite.bail()) batch.limitFailures(1);
   const files = ids.map((id) => ({ id, suite: id }));
@@ -92,7 +87,7 @@ function select(runner) {
   const empty = { fn() {}, async: 0, sync: true, isOmitted: true };
   if (batch.omitted) root.eachTest((test) => test.fullTitle().match(batch.omitted) && Object.assign(test, empty));
   const disableBail = (suite) => suite.bail(false).suites.forEach(disableBail);
-  if (root.bail() && !batch.runsAll) disableBail(root);
+  if (root.bail()) disableBail(root);
   runner.total = runner.grepTotal(root);
 }
 
@@ -184,7 +179,7 @@ exports.install = (main, detach) => {
   const { run } = Mocha.prototype;
   for (const name of ['loadFiles', 'loadFilesAsync']) {
     const load = Mocha.prototype[name];
-    if (!load || !batch.mayRunBatch()) continue;
+    if (!load || !batch.tests) continue;
     Mocha.prototype[name] = function (...args) {
       markAsRunning();
       return load.apply(this, args);
@@ -202,8 +197,7 @@ exports.install = (main, detach) => {
         Mocha.Runner.prototype.emit = emit;
         if (batch.isListing()) {
           list(this, options, main.require('../package.json').version);
-          // A listing has skipped the global setup, so it cannot go on to run tests that need one.
-          if (options.globalSetup?.length || !batch.awaitSelection()) batch.endListing();
+          batch.endListing();
         }
         if (batch.tests) select(this);
         new Observer(this);

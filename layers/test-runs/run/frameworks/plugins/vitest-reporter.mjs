@@ -122,8 +122,12 @@ class Reporter {
     const { config, projects, specifications } = vitest;
     if (!coverageMaps.staysInProject(mergesCoverage(vitest))) config.coverage.reportsDirectory = batch.PARTIAL_COVERAGE;
     config.coverage.reporter.push(batch.lcovReporter(resolve(config.root, config.coverage.reportsDirectory)));
-    if (batch.whole) return;
-    if (!batch.runsAll) config.coverage.reportOnFailure = true;
+    if (batch.whole) {
+      const { sequencer } = config.sequence;
+      if (sequencer.name === 'BaseSequencer') batch.keepFirstOrder(sequencer, groupOf);
+      return;
+    }
+    config.coverage.reportOnFailure = true;
     this.configs = [config, ...projects.map((project) => project.config)];
     for (const one of this.configs) one.includeTaskLocation ||= batch.split === 'test';
     const find = specifications.getRelevantTestSpecifications.bind(specifications);
@@ -136,7 +140,7 @@ class Reporter {
 
   /** @param {TestSpecification[]} found */
   async list(found) {
-    const isOrdered = batch.runsAll || found.some((file) => unitOf(file) === batch.SERIAL);
+    const isOrdered = found.some((file) => unitOf(file) === batch.SERIAL);
     const files = isOrdered ? await new this.vitest.config.sequence.sequencer(this.vitest).sort(found) : found;
     const divided = batch.split === 'test' ? files.filter(({ pool }) => pool !== 'typescript') : [];
     const collected = divided.length > 0 ? await this.vitest.collectTests(divided) : null;
@@ -177,8 +181,7 @@ class Reporter {
    * @returns {TestSpecification[]}
    */
   select(files) {
-    for (const one of this.configs)
-      Object.assign(one, { ...(!batch.runsAll && { bail: 0 }), minWorkers: 1, maxWorkers: 1 });
+    for (const one of this.configs) Object.assign(one, { bail: 0, minWorkers: 1, maxWorkers: 1 });
     if (mergesCoverage(this.vitest)) this.coveragePurpose = hasThresholds(this.vitest) ? 'check' : 'report';
     if (batch.isRecheck || this.coveragePurpose) delete this.vitest.coverageProvider?.resolveOptions().thresholds;
     const isGlobal = batch.omitted && this.vitest.config.testNamePattern;

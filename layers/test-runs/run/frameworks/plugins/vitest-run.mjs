@@ -29,7 +29,7 @@ export const hasThresholds = ({ config: { coverage } }) =>
  */
 export function mergesCoverage(vitest) {
   // Each pool must meet the thresholds by itself.
-  if (batch.options.runsAll || (hasThresholds(vitest) && batch.options.hasPools)) return false;
+  if (hasThresholds(vitest) && batch.options.hasPools) return false;
   const { coverage } = vitest.config;
   const readsSyntax = parseInt(vitest.version) >= 4 || coverage.experimentalAstAwareRemapping === true;
   return coverage.enabled && (coverage.provider === 'istanbul' || (coverage.provider === 'v8' && readsSyntax));
@@ -75,7 +75,7 @@ export function configured(vitest, files) {
   const serial = projects.map(serialSetting).find(Boolean);
   const isGrouped = serial === '`sequence.groupOrder`';
   const undivided =
-    (serial === batch.THRESHOLDS && !batch.options.needsList && !batch.runsAll && serial) ||
+    (serial === batch.THRESHOLDS && !batch.options.needsList && serial) ||
     (process.argv[2] === 'bench' && 'it runs benchmarks') ||
     (experimental?.preParse && 'it sets `experimental.preParse`') ||
     (isGrouped && !batch.options.needsList && 'it sets `sequence.groupOrder`; to divide it, add --split file');

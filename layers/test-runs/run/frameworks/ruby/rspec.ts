@@ -43,6 +43,7 @@ export async function detectRSpec(request: FrameworkRequest): Promise<Framework 
     name: 'rspec',
     startupMs: 500,
     sharesProcess: true,
+    observer: OBSERVER,
     list: { script, files: { ...PLUGIN, ...(isSplitRequested(request) && { split: '' }) } },
     async readList(result) {
       const [reason, remedy] = await Array.fromAsync(readStepLines(result, 'notes'));
@@ -58,8 +59,6 @@ export async function detectRSpec(request: FrameworkRequest): Promise<Framework 
       return isOneUnit ? tests.map((test) => ({ ...test, unit: 'all files' })) : tests;
     },
     configured: () => ({ notices }),
-    // One process that runs all tests loads their files only once, as it does alone.
-    ...(request.runsAll === true && { select: (tests) => batchFile(tests).batch }),
     run: (tests) => ({ script, files: { ...PLUGIN, ...batchFile(tests) } }),
     readResults,
   };

@@ -6,7 +6,7 @@ import traceback
 from typing import Any
 
 import pytest
-from quorate_cases import HookWrapper, attachments_of, cases_of, group_of, id_of, names_of, outside_case
+from quorate_cases import HookWrapper, cases_of, group_of, id_of, names_of, outside_case
 from quorate_coverage_data import export_coverage_run
 from quorate_hooks import spare_hooks
 from quorate_listing import listed_collector, listed_items, reasons_for_one_process, reasons_to_run_whole, test_of
@@ -14,7 +14,6 @@ from quorate_step import (
     IS_ONE_UNIT,
     IS_ONLY_WORKER,
     NEEDS_LIST,
-    RUNS_ALL,
     STEP,
     Fields,
     Selection,
@@ -85,7 +84,7 @@ class Selector:
         if STEP == "list":
             for reason in reasons_to_run_whole(session.config, self.mode):
                 return note(reason)
-            for reason in () if RUNS_ALL else reasons_for_one_process(session, self.mode, self.is_serial):
+            for reason in reasons_for_one_process(session, self.mode, self.is_serial):
                 if NEEDS_LIST:
                     emit("list", tests=as_one_unit)
                 return note(reason)
@@ -126,7 +125,6 @@ class Batch:
         self.tests = {item: test for item, test in tests.items() if test in selection.unit_of}
         self.reports: list[pytest.TestReport] = []
         self.blamed: list[pytest.TestReport] = []
-        self.output_folder: object = None
         items = [item for item in session.items if item in self.tests]
         selection.remaining.update(self.tests[item] for item in items)
         if IS_ONLY_WORKER or session.config.pluginmanager.has_plugin("django"):
@@ -157,8 +155,6 @@ class Batch:
     @pytest.hookimpl(hookwrapper=True)
     def pytest_runtest_makereport(self, item: pytest.Item, call: pytest.CallInfo[None]) -> HookWrapper:
         report = (yield).get_result()
-        if call.when == "setup":
-            self.output_folder = (getattr(item, "funcargs", None) or {}).get("output_path")
         # pytest blames a shared fixture's failed teardown on the test that happens to run then. Alone that test would
         # pass, and the failure would count as flaky.
         fixtures = failed_teardowns(call.excinfo.value) if call.excinfo and report.failed else []
@@ -191,9 +187,6 @@ class Batch:
         # An id that has changed since the listing would select nothing in the next process.
         selected = item.nodeid if test in self.selection.listed else function_of(item.nodeid)
         cases = cases_of(item.config, self.reports, selected)
-        attachments = attachments_of(item, self.output_folder)
-        if cases and attachments:
-            cases[0].update(attachments=attachments)
         # The whole time is measured, because the hooks and reports of a quick test take longer than its phases.
         self.selection.add(test, cases, 1000 * (now() - start))
         # The teardown may have failed, or a plugin may have run it in another process.

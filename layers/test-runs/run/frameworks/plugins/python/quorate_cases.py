@@ -11,6 +11,8 @@ import pytest
 from quorate_step import OBSERVED, PROJECT, Fields, emit, function_of
 
 HookWrapper = Generator[None, Any, None]
+# The attribute of a report that names the folder in which pytest-playwright saves the files of the test.
+OUTPUT_FOLDER = "quorate_output_folder"
 
 
 def id_of(node: Any) -> str:
@@ -69,6 +71,9 @@ def cases_of(config: pytest.Config, reports: Sequence[Any], selected: str) -> li
     """Returns the case of a test, and one for each subtest that pytest counts among its failed or skipped tests."""
     own = [one for one in reports if not hasattr(one, "context")]
     cases = [case_of(config, own, selected)] if own else []
+    attachments = attachments_of(own)
+    if attachments:
+        cases[0].update(attachments=attachments)
     for subtest in (one for one in reports if hasattr(one, "context") and not one.passed):
         if subtest.failed or config.hook.pytest_report_teststatus(report=subtest, config=config)[0]:
             case = outside_case(config, subtest)
@@ -81,10 +86,11 @@ def outside_case(config: pytest.Config, report: Any) -> Fields:
     return dict(case_of(config, [report], report.nodeid), **({"outside": True} if report.failed else {}))
 
 
-def attachments_of(item: pytest.Item, output_folder: object) -> list[dict[str, str]]:
-    """Returns the files of the project that the test has recorded as properties or that are in Playwright's folder."""
-    paths = [os.fspath(value) for _, value in item.user_properties if isinstance(value, (str, os.PathLike))]
-    if isinstance(output_folder, str):
+def attachments_of(reports: Sequence[Any]) -> list[dict[str, str]]:
+    """Returns the files of the project that a test has recorded as properties or that are in Playwright's folder."""
+    values = [value for report in reports[-1:] for _, value in getattr(report, "user_properties", ())]
+    paths = [os.fspath(value) for value in values if isinstance(value, (str, os.PathLike))]
+    for output_folder in filter(None, (getattr(report, OUTPUT_FOLDER, None) for report in reports)):
         paths += [os.path.join(folder, name) for folder, _, names in os.walk(output_folder) for name in sorted(names)]
     files = [os.path.abspath(path) for path in dict.fromkeys(paths) if os.path.isfile(path)]
     return [dict(name=os.path.basename(file), path=file[len(PROJECT) :]) for file in files if file.startswith(PROJECT)]

@@ -11,7 +11,7 @@ from collections import defaultdict
 from pathlib import Path
 from typing import Any
 
-from quorate_step import IN, IS_FOLLOWED, LCOV, OUT, PROJECT, RUNS_ALL
+from quorate_step import IN, IS_FOLLOWED, LCOV, OUT, PROJECT, RETURNS_COVERAGE
 
 RUN_PART = "final-run.json"
 
@@ -90,9 +90,9 @@ def export_coverage_run() -> None:
         os.chdir(PROJECT)
         try:
             # Combining would remove the files of `--parallel-mode`, which later steps combine themselves.
-            if not RUNS_ALL:
+            if not RETURNS_COVERAGE:
                 coverage.combine()
-            if IS_FOLLOWED and not RUNS_ALL:
+            if IS_FOLLOWED:
                 save(coverage, RUN_PART)
             coverage.lcov_report(outfile=LCOV, ignore_errors=True)
         except module.CoverageException as error:

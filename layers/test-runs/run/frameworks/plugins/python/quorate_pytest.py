@@ -12,8 +12,9 @@ from typing import Any
 
 import pytest
 from quorate_batch import Selector
-from quorate_cases import HookWrapper, Observer
+from quorate_cases import OUTPUT_FOLDER, HookWrapper, Observer
 from quorate_coverage import Conclusion, CoveragePart
+from quorate_coverage_data import export_coverage_run
 from quorate_hooks import INNER_HOOKS, session_hooks
 from quorate_listing import JUDGING_HOOK, asks_for_one_process, xdist_mode
 from quorate_remarks import Remarks
@@ -28,7 +29,7 @@ from quorate_step import (
     NEEDS_LIST,
     PROJECT,
     REQUEST,
-    RUNS_ALL,
+    RETURNS_COVERAGE,
     STEP,
     WORKER,
     emit,
@@ -36,12 +37,10 @@ from quorate_step import (
     limit_failures,
     note,
 )
-from quorate_xdist import XdistSession
 
 TESTED_VERSIONS = ("7.", "8.", "9.")
 COLLECTION_THRESHOLD = 500_000
 WORKERS = os.environ.get("QUORATE_TEST_WORKERS", "1")
-PRINTING_OPTIONS = ("markers", "help", "version", "cacheshow")
 # Other code takes `workerinput` as the sign that a controller does the rest, so only these fixtures see it.
 WORKER_FIXTURES = ("testrun_uid", "django_db_modify_db_settings_xdist_suffix")
 
@@ -67,28 +66,27 @@ def may_be_read_later(folder: str) -> bool:
     return IS_IN_PLACE or bool(IS_FOLLOWED and os.path.abspath(folder).startswith(PROJECT))
 
 
-def keeps_xdist(options: Namespace) -> bool:
-    only_prints = any(getattr(options, name, None) for name in PRINTING_OPTIONS)
-    return bool(RUNS_ALL and xdist_mode(options) and not only_prints)
+def fix_seeds(options: Namespace) -> None:
+    """Gives all processes one order, because a retry in another would hide a failure that shuffling has found."""
+    if getattr(options, "randomly_seed", None) == "default":
+        options.randomly_seed = REQUEST["seed"]
+    if str(getattr(options, "random_order_seed", None)).startswith("default:"):
+        options.random_order_seed = "default:%d" % REQUEST["seed"]
 
 
-def reports_with_users(options: Namespace) -> dict[str, str | None]:
-    # Without a report of the user's, pytest-cov prints one.
-    return {**report_of_batch(), **(getattr(options, "cov_report", None) or {"term": None})}
+def override_observed(options: Namespace) -> None:
+    """Changes only what a session in its place in a script needs for its retries and to return its coverage."""
+    if "seed" in REQUEST:
+        fix_seeds(options)
+    if RETURNS_COVERAGE and hasattr(options, "cov_report"):
+        # Without a report of the user's, pytest-cov prints one.
+        options.cov_report = {**report_of_batch(), **(options.cov_report or {"term": None})}
 
 
 def override(options: Namespace) -> None:
     """Changes the user's options of pytest and its plugins to what this step needs."""
-    if keeps_xdist(options):
-        if hasattr(options, "cov_report"):
-            options.cov_report = reports_with_users(options)
-        return
     values: dict[str, Any] = dict(numprocesses=0, dist="no", distload=False, tx=[], looponfail=False, usepdb=False)
-    if RUNS_ALL:
-        values.update(cov_report=reports_with_users(options))
-        if REQUEST["isPartial"]:
-            values.update(cov_fail_under=0)
-    elif not (IS_LAST_STEP and IS_FOLLOWED):
+    if not (IS_LAST_STEP and IS_FOLLOWED):
         values.update(no_cov_on_fail=False, cov_report={"term": None} if IS_LAST_STEP else report_of_batch())
     if IS_LAST_STEP:
         # A session without tests must not replace the reports of those that have run.
@@ -103,16 +101,13 @@ def override(options: Namespace) -> None:
         os.environ.update(
             PYTEST_XDIST_WORKER=WORKER, PYTEST_XDIST_WORKER_COUNT=WORKERS, PYTEST_XDIST_TESTRUNUID=REQUEST["run"]
         )
-    if getattr(options, "randomly_seed", None) == "default":
-        values.update(randomly_seed=REQUEST["seed"])
-    if str(getattr(options, "random_order_seed", None)).startswith("default:"):
-        values.update(random_order_seed="default:%d" % REQUEST["seed"])
+    fix_seeds(options)
     vars(options).update({name: value for name, value in values.items() if hasattr(options, name)})
 
 
 def end_listing_for_hooks(config: pytest.Config) -> None:
     """Ends a listing before its session has had any effect, if a hook makes the command run whole."""
-    if STEP == "list" and not RUNS_ALL and not NEEDS_LIST:
+    if STEP == "list" and not NEEDS_LIST:
         for hook in session_hooks(config, INNER_HOOKS):
             note(JUDGING_HOOK % hook)
             sys.exit()
@@ -120,11 +115,13 @@ def end_listing_for_hooks(config: pytest.Config) -> None:
 
 @pytest.hookimpl(hookwrapper=True)
 def pytest_load_initial_conftests(early_config: pytest.Config) -> HookWrapper:
-    if STEP != "observe":
-        # pytest-cov starts here, with an earlier copy of the options.
+    # pytest-cov starts here, with an earlier copy of the options.
+    if STEP == "observe":
+        override_observed(early_config.known_args_namespace)
+    else:
         override(early_config.known_args_namespace)
         is_merged_later = getattr(early_config.known_args_namespace, "cov_source", None) and not IS_LAST_STEP
-        if not RUNS_ALL and (is_merged_later or not IS_FOLLOWED):
+        if is_merged_later or not IS_FOLLOWED:
             os.environ["COVERAGE_FILE"] = os.path.join(IN, ".coverage")
     yield
 
@@ -133,13 +130,9 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> HookWrapper:
 def pytest_cmdline_main(config: pytest.Config) -> HookWrapper:
     register = config.pluginmanager.register
     if STEP == "observe":
+        override_observed(config.option)
+        export_coverage_run()
         register(Observer(config))
-        yield
-        return
-    if keeps_xdist(config.option):
-        override(config.option)
-        register(XdistSession(config))
-        register(Remarks())
         yield
         return
     end_listing_for_hooks(config)
@@ -148,8 +141,7 @@ def pytest_cmdline_main(config: pytest.Config) -> HookWrapper:
     limit_failures(config.option.maxfail)
     override(config.option)
     register(Worker(config, mode))
-    coverage = [] if RUNS_ALL else [CoveragePart()]
-    for plugin in [Conclusion()] if IS_LAST_STEP else [*coverage, Remarks(), selector]:
+    for plugin in [Conclusion()] if IS_LAST_STEP else [CoveragePart(), Remarks(), selector]:
         register(plugin)
     outcome = yield
     # If the session has only listed, the exit code that plugins give it for running nothing must not count.
@@ -157,6 +149,14 @@ def pytest_cmdline_main(config: pytest.Config) -> HookWrapper:
         outcome.force_result(pytest.ExitCode.OK)
     elif selector.failures and (outcome.excinfo or outcome.get_result()):
         emit("error", text="pytest fails the session for another reason than its failed tests")
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport(item: pytest.Item) -> HookWrapper:
+    report = (yield).get_result()
+    folder = (getattr(item, "funcargs", None) or {}).get("output_path")
+    if isinstance(folder, str):
+        setattr(report, OUTPUT_FOLDER, folder)
 
 
 class Worker:

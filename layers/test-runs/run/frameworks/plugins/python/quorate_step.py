@@ -29,8 +29,8 @@ NEEDS_LIST = REQUEST.get("needsList") or SPLIT
 IS_ONE_UNIT = REQUEST.get("isOneUnit")
 # Later steps of a script may read the coverage, so the last step writes it where the command would have.
 IS_FOLLOWED = REQUEST.get("isFollowed")
-# All tests run in one batch, so the framework keeps its own settings, and there is no last step.
-RUNS_ALL = REQUEST.get("runsAll")
+# An observed framework has one more report, which returns its coverage.
+RETURNS_COVERAGE = REQUEST.get("returnsCoverage")
 IS_IN_PLACE = "QUORATE_TEST_IN_PLACE" in os.environ
 IS_LAST_STEP = STEP in ("conclude", "report")
 WORKER = "gw%d" % (int(os.environ.get("QUORATE_TEST_WORKER", "1")) - 1)

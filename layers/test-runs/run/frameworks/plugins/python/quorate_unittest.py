@@ -15,7 +15,6 @@ from quorate_results import Observer, module_of, name_of, names_of
 from quorate_step import (
     IS_LAST_STEP,
     LEAVES_STOP_TO_FRAMEWORK,
-    RUNS_ALL,
     SPLIT,
     STEP,
     STOPS_BY_RUNNING_WHOLE,
@@ -161,9 +160,7 @@ def run_selected(program: Any) -> None:
     limit_failures(program.failfast)
     selection = select_from(program.test)
     if selection is not None:
-        # A single part keeps the order of the command.
-        units = dict.fromkeys(selection.unit_of, 0) if RUNS_ALL else selection.unit_of
-        program.test = Batch(partition(program.test, lambda test: units.get(id_of(test))), selection)
+        program.test = Batch(partition(program.test, lambda test: selection.unit_of.get(id_of(test))), selection)
         program.failfast = program.failfast and LEAVES_STOP_TO_FRAMEWORK
         # Python 3.12 has an exit code for a run that starts no test, which says nothing about a part of the suite.
         program.exit = False
@@ -187,6 +184,7 @@ def run_observed(suite: Any, result: Any, debug: bool = False) -> Any:
     if "QUORATE_TEST_PYTHON" not in os.environ:
         return run_suite(suite, result, debug)
     variables = hide_plugins()
+    export_coverage_run()
     try:
         with Observer().watching(result):
             return run_suite(suite, result, debug)

@@ -222,12 +222,11 @@ module QuorateRSpec
 
       selected = groups.reject { |group| group.descendant_filtered_examples.empty? }
       files = selected.group_by { |group| QuorateRSpec.file_of(group) }
-      batch = QuorateStep::BATCH || list(files.keys)
-      return 0 if batch.empty?
+      return list(files.keys) unless QuorateStep::BATCH
 
       RSpec.configuration.reporter.register_listener(LISTENER, *Listener::NOTIFICATIONS)
       [$stdout, $stderr].each { |stream| stream.singleton_class.prepend(Stream) }
-      QuorateRSpec.while_running { super(parts_of_batch(selected, files.slice(*batch))) }
+      QuorateRSpec.while_running { super(parts_of_batch(selected, files.slice(*QuorateStep::BATCH))) }
     end
 
     private
@@ -240,11 +239,11 @@ module QuorateRSpec
       end
     end
 
-    # Lists the files, and waits for those that this process is to run, if any.
+    # Lists the files, and returns the exit code of the listing.
     def list(files)
       reason = files.empty? ? 'it selects no examples' : QuorateRSpec.reason_to_run_whole
       QuorateStep.list(files, reason ? [reason] : [QuorateRSpec.reason_to_stay_together, 'together'])
-      reason ? [] : QuorateStep.input('selection').to_s.split("\n")
+      0
     end
   end
 

@@ -19,10 +19,10 @@ describe('a script', () => {
   test('detects a start by its own variables', async () => {
     const { script } = (await suiteOf({}, ['make'])).framework;
     const start = { command: ['node', '--test'], folder: '.' };
-    expect((await script?.detect({ ...start, env: {}, runsAll: false }))?.name).toBe('node');
-    await expect(script?.detect({ ...start, env: { NODE_OPTIONS: '--test-only' }, runsAll: false })).rejects.toThrow(
-      /NODE_OPTIONS/,
-    );
+    expect((await script?.detect({ ...start, env: {}, runsAll: false }, 'id'))?.name).toBe('node');
+    await expect(
+      script?.detect({ ...start, env: { NODE_OPTIONS: '--test-only' }, runsAll: false }, 'id'),
+    ).rejects.toThrow(/NODE_OPTIONS/);
   });
 });
 

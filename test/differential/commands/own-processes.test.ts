@@ -1,0 +1,102 @@
+// A framework in its place in a script keeps its own processes and checks.
+
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { needs } from '../../support/needs/needs.ts';
+import { PYTHON } from '../../support/needs/tools-folder.ts';
+import { IMPORT } from '../playwright/playwright-suites.ts';
+import { runUnasked } from './run-script.ts';
+
+const runBeforeDeploying = (files: Record<string, string>, command: string) =>
+  runUnasked({ ...files, run: `${command} && echo deployed >>"$SHARED/log"` }, 'sh run', ['--retries', '0']);
+
+/** The body of a test that ends only while the other one runs too. */
+const meeting = (own: string, other: string): string => `async () => {
+  const fs = process.getBuiltinModule('fs');
+  fs.writeFileSync(process.env.SHARED + '/${own}', '');
+  while (!fs.existsSync(process.env.SHARED + '/${other}'));
+}`;
+
+test.for([
+  ['jest --maxWorkers=2 --no-cache', ''],
+  ['vitest run --globals --maxWorkers=2', ''],
+  ['playwright test --workers=2', IMPORT],
+  ['node --test --test-concurrency=2', `const test = require('node:test');`],
+] as const)('`%s` runs two files at once', needs('jest', 'playwright'), async ([command, imports]) => {
+  const files = {
+    'package.json': '{}',
+    'a.test.js': `${imports}\ntest('a', ${meeting('a', 'b')});`,
+    'b.test.js': `${imports}\ntest('b', ${meeting('b', 'a')});`,
+  };
+  const run = await runBeforeDeploying(files, command);
+  expect(run, run.printed).toMatchObject({ cases: ['a.test.js#a passed', 'b.test.js#b passed'], log: ['deployed'] });
+});
+
+test.for(['jest', 'vitest run', 'mocha', 'playwright test'])(
+  '`%s` without tests ends the run as one without tests',
+  needs('jest', 'mocha', 'playwright'),
+  async (command) => {
+    const run = await runBeforeDeploying({ 'package.json': '{}' }, command);
+    expect(run, run.printed).toMatchObject({ code: 5, log: [] });
+  },
+);
+
+test('a file that Playwright cannot load is a failure, and not a lack of tests', needs('playwright'), async () => {
+  const run = await runBeforeDeploying({ 'a.test.js': 'throw new Error();' }, 'playwright test');
+  expect(run, run.printed).toMatchObject({ code: 1, log: [] });
+});
+
+test('Django keeps its parallel processes, and their cases count', needs('django'), async () => {
+  const inChild = (name: string) => `import multiprocessing, unittest
+class ${name}(unittest.TestCase):
+    def test_it(self): assert multiprocessing.parent_process()`;
+  const files = { 'conf.py': `SECRET_KEY = 'a'`, 'test_a.py': inChild('A'), 'test_b.py': inChild('B') };
+  const run = await runBeforeDeploying(files, `${PYTHON} -m django test --settings=conf --parallel 2`);
+  expect(run, run.printed).toMatchObject({ cases: ['test_a.A#test_it passed', 'test_b.B#test_it passed'], code: 0 });
+});
+
+test('an unused snapshot of syrupy stops the script', needs('pytest'), async () => {
+  const snapshots = ['test_a', 'test_gone'].map((name) => `# name: ${name}\n  1\n# ---\n`).join('');
+  const files = {
+    'test_a.py': 'def test_a(snapshot): assert 1 == snapshot',
+    '__snapshots__/test_a.ambr': `# serializer version: 1\n${snapshots}`,
+  };
+  const run = await runBeforeDeploying(files, `${PYTHON} -m pytest`);
+  expect(run.printed).toContain('1 snapshot unused');
+  expect(run).toMatchObject({ code: 1, log: [] });
+});
+
+test('pytest keeps its seeds in a retry', needs('pytest'), async () => {
+  const source = `import os, random
+def test_a():
+    print(random.random(), hash('a'), file=open(os.environ['SHARED'] + '/log', 'a'))
+    assert 0`;
+  const { log } = await runUnasked({ 'test_a.py': source, run: `true; ${PYTHON} -m pytest; exit $?` }, 'sh run');
+  expect(log).toEqual([log[0], log[0], log[0]]);
+});
+
+test('the files that a test of pytest records are its attachments', needs('pytest'), async () => {
+  const source = `def test_a(record_property):\n    open('shot.txt', 'w').write('x')\n    record_property('shot', 'shot.txt')\n    assert 0`;
+  const { report, printed } = await runBeforeDeploying({ 'test_a.py': source }, `${PYTHON} -m pytest`);
+  const [attempt] = report.cases.find(({ name }) => name === 'test_a')?.attempts ?? [];
+  expect(attempt?.attachments, printed).toMatchObject([{ name: 'shot.txt' }]);
+});
+
+test.for(['c8', 'nyc'])(
+  '%s writes its own report, and returns its coverage',
+  needs('mocha', 'c8', 'nyc'),
+  async (tool) => {
+    const files = {
+      'package.json': '{}',
+      'm.js': 'exports.f = () => 1;',
+      'test/a.js': `it('a', require('../m.js').f);`,
+    };
+    const run = await runBeforeDeploying(
+      files,
+      `${tool} --reporter=json mocha && test -s coverage/coverage-final.json`,
+    );
+    expect(run, run.printed).toMatchObject({ cases: ['test/a.js#a passed'], log: ['deployed'] });
+    expect(existsSync(join(run.path, '.quorate-test/lcov.info'))).toBe(true);
+  },
+);
