@@ -16,7 +16,12 @@ quorate_begin_command() {
 # the output, which a daemon may keep open. new-environment.ts describes the other arguments.
 quorate_end_command() {
   date +%s.%N >>"$QUORATE_TEST_OUT/command.times"
-  (sleep 2 && kill -KILL "$quorate_tee") >/dev/null 2>&1 &
+  # The daemon must not die if it prints later, so another reader takes over.
+  (
+    sleep 2 && cd / && unset QUORATE_TEST_STARTS && exec 5<"$QUORATE_TEST_IN/output" || exit
+    cat <&5 &
+    kill -KILL "$quorate_tee"
+  ) >/dev/null 2>&1 &
   quorate_timer=$!
   wait "$quorate_tee" 2>/dev/null
   kill "$quorate_timer" 2>/dev/null
