@@ -125,7 +125,7 @@ def test_a(): assert hashed() == hashed()`,
   test('passes if a test ends the session with exit code 0', async () => {
     const tests = `import pytest\ndef test_a(): pytest.exit('enough', returncode=0)\ndef test_b(): pass`;
     const run = await expectAsAlone({ 'test_a.py': tests }, PYTEST);
-    expect(run.cases).not.toContainEqual(expect.stringMatching(/test_a#.* passed/));
+    expect(run.cases).toEqual([]);
   });
 
   test('leaves its temporary files', async () => {

@@ -47,6 +47,36 @@ test('a file that Playwright cannot load is a failure, and not a lack of tests',
   expect(run, run.printed).toMatchObject({ code: 1, log: [] });
 });
 
+test('--allow-empty lets the script go on', needs('jest'), async () => {
+  const run = await runUnasked({ 'package.json': '{}', run: 'jest && echo on >>"$SHARED/log"' }, 'sh run', [
+    '--allow-empty',
+  ]);
+  expect(run, run.printed).toMatchObject({ code: 0, log: ['on'], cases: [] });
+});
+
+test('no retry hides what Playwright fails as flaky', needs('playwright'), async () => {
+  const failsOnce = `if (require('node:fs').mkdirSync(process.env.SHARED + '/tried', { recursive: true })) throw new Error();`;
+  const files = {
+    'e2e/playwright.config.js': 'module.exports = { retries: 1, failOnFlakyTests: true };',
+    'e2e/a.test.js': `${IMPORT}\ntest('a', () => { ${failsOnce} });`,
+    run: 'playwright test -c e2e && echo deployed >>"$SHARED/log"',
+  };
+  const run = await runUnasked(files, 'sh run');
+  expect(run, run.printed).toMatchObject({ code: 1, log: [] });
+});
+
+test('a hang is retried, and the cases before it count', needs('pytest'), async () => {
+  const source = `import os, time
+tried = os.environ['SHARED'] + '/tried'
+def test_a(): assert os.path.exists(tried)
+def test_b():
+    if not os.path.exists(tried): os.mkdir(tried); time.sleep(600)`;
+  const files = { 'test_a.py': source, run: `${PYTHON} -m pytest -p no:randomly; exit $?` };
+  const run = await runUnasked(files, 'sh run', ['--output-timeout', '10s']);
+  expect(run.cases, run.printed).toContain('test_a#test_a flaky');
+  expect(run.code).toBe(0);
+});
+
 test('Django keeps its parallel processes, and their cases count', needs('django'), async () => {
   const inChild = (name: string) => `import multiprocessing, unittest
 class ${name}(unittest.TestCase):

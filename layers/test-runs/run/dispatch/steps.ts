@@ -361,7 +361,8 @@ export class Steps {
     const failure = exitCode === null ? ran.isHung : exitCode !== 0;
     const common = { ...read, output, ...(failure && { hasFailed: true as const }) };
     if (exitCode === null) {
-      const error = isComplete && { error: `the command ${timeout} after its last test\n${output}` };
+      const isExplained = results.values().some(({ cases }) => cases.some(({ isSummary }) => isSummary));
+      const error = isComplete && !isExplained && { error: `the command ${timeout} after its last test\n${output}` };
       const final = new Map(results.entries().filter(([, one]) => read.mayHideError !== true || hasFailure(one)));
       return { mayHideError: true, ...common, ...error, results: final, problem: `it ${timeout}`, end: 'timedOut' };
     }

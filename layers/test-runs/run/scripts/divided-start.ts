@@ -173,7 +173,7 @@ export class DividedStart implements Entering {
     const endsAtCrash = this.runsAll || (this.#options.isRepeated === true && !quarantine.isQuarantined);
     try {
       const scheduler = await dispatchTests(own, { ...framework, endsAtCrash }, site, signal);
-      if (!this.#lacksTests) return scheduler;
+      if (!this.#lacksTests || settings.allowEmpty === true) return scheduler;
       this.scheduler = null;
       throw new NoTests();
     } catch (error) {

@@ -332,10 +332,8 @@ export class ScriptRun implements AsyncDisposable {
     const folder = this.#folderOf(start);
     const text = this.#textOf(start);
     return await this.#unlessRefused(start, signal, async () => {
-      // Only a listing shows for certain that there are no tests.
-      const { settings } = this.#options.context;
-      const mustList = needsList(settings) || settings.allowEmpty === true;
-      const runsAll = !mustList && placeStart(start, this.#situation()).kind === 'inPlace';
+      const runsAll =
+        !needsList(this.#options.context.settings) && placeStart(start, this.#situation()).kind === 'inPlace';
       const framework = await script.detect({ command: start.command, folder, env: start.env, runsAll }, text);
       if (framework === null) return { answer: 'run' };
       expectInterceptable(start, this.#divided.size);

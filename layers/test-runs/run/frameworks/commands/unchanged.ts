@@ -1,7 +1,8 @@
+import type { CaseResult } from '../../../../../src/testing/test.ts';
 import type { Framework, FrameworkRequest, TestStepResult } from '../common/framework.ts';
-import { readResults } from '../common/plugin-events.ts';
+import { isFailed, readResults } from '../common/plugin-events.ts';
 import { readExitCode, readStepLines } from '../common/step-files.ts';
-import { runningWhole, testOfCommand } from './whole-command.ts';
+import { resultOfCommand, runningWhole, testOfCommand } from './whole-command.ts';
 
 const PYTHON_FRAMEWORK = /^(?:pytest|unittest)$/;
 /** The exit code of pytest and unittest if they find no tests. */
@@ -17,24 +18,44 @@ const NO_TESTS = /No test(?:s| files) found/;
 export function unchanged({ command, folder }: FrameworkRequest, found: Framework, id: string): Framework {
   const { name, observer, installed = [], updatesFiles } = found;
   const whole = runningWhole({ id, command, folder }, null, observer);
-  const lacksTests = async (result: TestStepResult): Promise<boolean> => {
-    const exitCode = await readExitCode(result, 'command');
-    if (exitCode === null || exitCode === 0) return false;
-    const { results } = await readResults([testOfCommand(id)], result);
-    if (results.get(id)?.cases.length) return false;
-    return PYTHON_FRAMEWORK.test(name) ? exitCode === PYTHON_NO_TESTS : await printsNoTests(result);
-  };
   return {
     ...whole,
     name,
     installed,
     ...(updatesFiles && { updatesFiles }),
-    lacksTests,
-    readResults: async (tests, result) =>
-      (await lacksTests(result))
-        ? { results: new Map([[id, { ms: 0, cases: [] }]]) }
-        : await whole.readResults(tests, result),
+    // The exit code says whether the framework accepts a run without tests.
+    configured: () => ({ allowsEmpty: true }),
+    lacksTests: (result) => lacksTests(name, id, result),
+    async readResults(tests, result) {
+      const { cases, error } = await readObserved(id, result);
+      if (await lacksTests(name, id, result)) return { results: new Map([[id, { ms: 0, cases }]]) };
+      if (result.timeout && cases.length > 0) {
+        const failure = { message: `it ${result.timeout}`, output: result.output };
+        return { results: new Map([[id, resultOfCommand(testOfCommand(id), { ms: 0, cases, failure })]]) };
+      }
+      const read = await whole.readResults(tests, result);
+      const ended = read.results.get(id);
+      if (ended === undefined) return read;
+      if (ended.cases.some(isFailed)) return { ...read, ...(error !== undefined && { error }) };
+      // A command that passes without cases gets one for itself, which would count as a test here.
+      return { results: new Map([[id, { ...ended, cases: ended.cases.filter((one) => one.name !== id) }]]) };
+    },
   };
+}
+
+/** Returns the cases that the plugin has reported, and an error that no retry may hide. */
+async function readObserved(
+  id: string,
+  result: TestStepResult,
+): Promise<{ readonly cases: readonly CaseResult[]; readonly error: string | undefined }> {
+  const { results, error } = await readResults([testOfCommand(id)], result);
+  return { cases: results.get(id)?.cases ?? [], error };
+}
+
+async function lacksTests(framework: string, id: string, result: TestStepResult): Promise<boolean> {
+  const exitCode = await readExitCode(result, 'command');
+  if (exitCode === null || exitCode === 0 || (await readObserved(id, result)).cases.length > 0) return false;
+  return PYTHON_FRAMEWORK.test(framework) ? exitCode === PYTHON_NO_TESTS : await printsNoTests(result);
 }
 
 /** Returns whether the lack of tests is the first error. Playwright also reports it after files have failed to load. */

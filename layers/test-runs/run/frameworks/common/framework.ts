@@ -50,6 +50,8 @@ export const FINAL_REPORT_PREFIX = 'final-report';
 export interface TestStepResult {
   /** The exit code, or null if the step was stopped or is still running. */
   readonly exitCode: number | null;
+  /** Why the step was stopped, if it has exceeded a limit. The text continues the word "it". */
+  readonly timeout?: string | null;
   /** The end of what the step wrote to both streams. */
   readonly output: string;
   /** A folder of this machine with the files of `$QUORATE_TEST_OUT`. */

@@ -53,6 +53,8 @@ select(tests);
 
 /** The id of the command if it runs whole. Plugins then only report its cases. */
 exports.whole = whole;
+/** Whether the command is one framework that runs whole in its place in a script, and is retried there. */
+exports.isInPlace = Boolean(orderFile);
 /** The method of `Framework` that this step stands for, unless it lists or runs tests. */
 exports.task = task;
 exports.isListing = () => !whole && !task && !exports.tests;
@@ -126,11 +128,12 @@ exports.limitFailures = (failures) => {
 /**
  * Makes a sequencer keep the order of its first attempt in a retry. The tool's cache would put the failed files first,
  * which then pass if they fail only after another file.
- * @param {{ prototype: { sort: Function } }} Sequencer
+ * @param {() => Function | null} findSequencer returns the class whose method `sort` uses that cache
  * @param {(file: any) => string} idOf
  */
-exports.keepFirstOrder = ({ prototype }, idOf) => {
-  if (!orderFile) return;
+exports.keepFirstOrder = (findSequencer, idOf) => {
+  const prototype = orderFile && findSequencer()?.prototype;
+  if (!prototype) return;
   const path = join(process.env.QUORATE_TEST_BUILD, orderFile);
   const { sort } = prototype;
   prototype.sort = async function (...args) {

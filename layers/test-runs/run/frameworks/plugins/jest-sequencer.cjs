@@ -34,6 +34,8 @@ function install(reader, detach) {
     if (!detach()) return readConfigs(argv, ...rest);
     if (batch.isListing()) batch.requireVersion('jest', reader.require('../package.json').version, '29.5', '31');
     const extend = (read) => {
+      // The user's own sequencer may inherit its order from this one.
+      batch.keepFirstOrder(() => reader.require('@jest/test-sequencer').default, idOf);
       jest = { reader, argv, users: read.globalConfig, ours: withPlugin(read.globalConfig) };
       return { ...read, globalConfig: jest.ours };
     };
@@ -50,8 +52,6 @@ function withPlugin(config) {
   const coverageDirectory = staysInProject ? config.coverageDirectory : batch.PARTIAL_COVERAGE;
   const coverageReporters = [...config.coverageReporters, batch.lcovReporter(coverageDirectory)];
   const observed = { ...config, reporters, coverageDirectory, coverageReporters };
-  if (batch.whole && config.testSequencer.includes('/@jest/test-sequencer/'))
-    batch.keepFirstOrder(require(config.testSequencer).default, idOf);
   // A verbose jest does not give reporters what the tests print.
   return batch.whole ? observed : { ...observed, testSequencer: __filename, maxWorkers: 1, bail: 0, verbose: false };
 }

@@ -179,7 +179,7 @@ exports.install = (main, detach) => {
   const { run } = Mocha.prototype;
   for (const name of ['loadFiles', 'loadFilesAsync']) {
     const load = Mocha.prototype[name];
-    if (!load || !batch.tests) continue;
+    if (!load || !(batch.tests || batch.isInPlace)) continue;
     Mocha.prototype[name] = function (...args) {
       markAsRunning();
       return load.apply(this, args);

@@ -153,7 +153,10 @@ class Reporter {
     batch.emit('error', { text: textOf(error) });
   }
 
-  async onEnd() {
+  /** @param {{ status: string }} result */
+  async onEnd({ status }) {
+    if (batch.isInPlace && this.config?.failOnFlakyTests && status !== 'passed')
+      batch.emit('error', { text: 'with `failOnFlakyTests`, no retry can make up for a failure' });
     if (!batch.isListing()) this.reportRest();
     else await list(this.config, this.root);
   }

@@ -105,6 +105,16 @@ function reportOldFiles(files = []) {
   for (const file of files) batch.finish(batch.whole, 0, casesOf(batch.pathOf(file.filepath), [], file));
 }
 
+/**
+ * Returns the sequencer of vitest from which this one may inherit its order, or null if there is none.
+ * @type {(sequencer: Function | null) => Function | null}
+ */
+function baseOf(sequencer) {
+  return sequencer === null || sequencer.name === 'BaseSequencer'
+    ? sequencer
+    : baseOf(Object.getPrototypeOf(sequencer));
+}
+
 class Reporter {
   /** @type {Map<string | undefined, string>} */
   logs = new Map();
@@ -122,11 +132,8 @@ class Reporter {
     const { config, projects, specifications } = vitest;
     if (!coverageMaps.staysInProject(mergesCoverage(vitest))) config.coverage.reportsDirectory = batch.PARTIAL_COVERAGE;
     config.coverage.reporter.push(batch.lcovReporter(resolve(config.root, config.coverage.reportsDirectory)));
-    if (batch.whole) {
-      const { sequencer } = config.sequence;
-      if (sequencer.name === 'BaseSequencer') batch.keepFirstOrder(sequencer, groupOf);
-      return;
-    }
+    batch.keepFirstOrder(() => baseOf(config.sequence.sequencer), groupOf);
+    if (batch.whole) return;
     config.coverage.reportOnFailure = true;
     this.configs = [config, ...projects.map((project) => project.config)];
     for (const one of this.configs) one.includeTaskLocation ||= batch.split === 'test';

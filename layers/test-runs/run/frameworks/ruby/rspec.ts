@@ -21,6 +21,14 @@ const OBSERVER: Observer = {
   step: (command, whole) => ({ script: `${REQUIRE_PLUGIN}\n${shellWords(command)}`, files: observingRSpec(whole) }),
 };
 
+/** Observes only the first RSpec, because any further one is started by its tests. */
+const OBSERVER_IN_PLACE: Observer = {
+  step(command, whole) {
+    const { script, files } = OBSERVER.step(command, whole);
+    return { script, files: { ...files, alone: '' } };
+  },
+};
+
 /**
  * Returns the files with which RSpec reports the cases of a command that runs whole.
  * @param whole the id of that command
@@ -43,7 +51,7 @@ export async function detectRSpec(request: FrameworkRequest): Promise<Framework 
     name: 'rspec',
     startupMs: 500,
     sharesProcess: true,
-    observer: OBSERVER,
+    observer: OBSERVER_IN_PLACE,
     list: { script, files: { ...PLUGIN, ...(isSplitRequested(request) && { split: '' }) } },
     async readList(result) {
       const [reason, remedy] = await Array.fromAsync(readStepLines(result, 'notes'));

@@ -26,7 +26,7 @@ module QuorateRails
 
     # Runs when all tests are loaded, and none has started.
     def take_over(options)
-      return unless QuorateStep::WHOLE || claim
+      return unless QuorateStep::WHOLE || QuorateStep.claim
 
       hide_plugin
       files = TestFiles.new(Minitest::Runnable.runnables)
@@ -46,13 +46,6 @@ module QuorateRails
     end
 
     private
-
-    def claim
-      Dir.mkdir(File.join(QuorateStep::IN, 'claimed'))
-      true
-    rescue Errno::EEXIST
-      false
-    end
 
     # Returns whether Rails should create databases for this worker. Those that no other worker uses stay as they are,
     # with their seeds, unless the application calls `parallelize` or `parallelize_setup`, and so expects new ones.

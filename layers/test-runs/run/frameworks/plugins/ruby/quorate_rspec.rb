@@ -264,7 +264,7 @@ if ENV.key?('QUORATE_TEST_SPEC_OPTS')
   ENV['SPEC_OPTS'] = ENV.delete('QUORATE_TEST_SPEC_OPTS').yield_self { |options| options unless options.empty? }
 end
 if QuorateStep::WHOLE
-  QuorateRSpec::Observer.install
+  QuorateRSpec::Observer.install if QuorateStep.input('alone').nil? || QuorateStep.claim
 elsif !File.exist?(QuorateRSpec::RUNNING)
   RSpec::Core::Configuration.prepend(QuorateRSpec::Loading)
   RSpec::Core::Runner.prepend(QuorateRSpec::Runner)

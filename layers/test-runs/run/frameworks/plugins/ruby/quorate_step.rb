@@ -41,6 +41,14 @@ module QuorateStep
       !file.nil? && !File.expand_path(file).start_with?(*library_folders)
     end
 
+    # Returns true only in the first process of a step that calls it.
+    def claim
+      Dir.mkdir(File.join(IN, 'claimed'))
+      true
+    rescue Errno::EEXIST
+      false
+    end
+
     def library_folders
       folders = [*Gem.path, *RbConfig::CONFIG.values_at('rubylibprefix', 'vendordir', 'sitedir'), __dir__].compact
       folders.select { |folder| File.directory?(folder) }.flat_map { |one| ["#{one}/", "#{File.realpath(one)}/"] }
