@@ -77,6 +77,17 @@ def test_b():
   expect(run.code).toBe(0);
 });
 
+test("a sequencer of the project can use the order of jest's own", needs('jest'), async () => {
+  const files = {
+    'package.json': JSON.stringify({ jest: { testSequencer: './order.js', passWithNoTests: true } }),
+    'order.js': `const { default: Base } = require.main.require('@jest/test-sequencer');
+module.exports = class extends Base { sort(tests) { return Array.from(super.sort(tests)); } };`,
+    'a.test.js': `it('a', () => { throw new Error(); });`,
+  };
+  const run = await runBeforeDeploying(files, 'jest');
+  expect(run, run.printed).toMatchObject({ code: 1, cases: ['a.test.js#a failed'], log: [] });
+});
+
 test('Django keeps its parallel processes, and their cases count', needs('django'), async () => {
   const inChild = (name: string) => `import multiprocessing, unittest
 class ${name}(unittest.TestCase):

@@ -135,15 +135,19 @@ exports.keepFirstOrder = (findSequencer, idOf) => {
   const prototype = orderFile && findSequencer()?.prototype;
   if (!prototype) return;
   const path = join(process.env.QUORATE_TEST_BUILD, orderFile);
-  const { sort } = prototype;
-  prototype.sort = async function (...args) {
-    const files = await sort.apply(this, args);
+  const inFirstOrder = (files) => {
     const earlier = existsSync(path) ? JSON.parse(readFileSync(path, 'utf8')) : [];
     const ids = [...new Set([...earlier, ...files.map(idOf)])];
     mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, JSON.stringify(ids));
     const positions = new Map(ids.map((id, at) => [id, at]));
     return files.sort((a, b) => positions.get(idOf(a)) - positions.get(idOf(b)));
+  };
+  const { sort } = prototype;
+  // A subclass gets a promise only if it gets one without us.
+  prototype.sort = function (...args) {
+    const sorted = sort.apply(this, args);
+    return Array.isArray(sorted) ? inFirstOrder(sorted) : sorted.then(inFirstOrder);
   };
 };
 
