@@ -88,6 +88,19 @@ module.exports = class extends Base { sort(tests) { return Array.from(super.sort
   expect(run, run.printed).toMatchObject({ code: 1, cases: ['a.test.js#a failed'], log: [] });
 });
 
+test('no retry hides a failure for which no test has failed', needs('pytest'), async () => {
+  const files = {
+    'test_a.py': 'def test_a(): pass',
+    'conftest.py': `import os
+def pytest_sessionfinish(session):
+    tried = os.environ['SHARED'] + '/tried'
+    if not os.path.exists(tried): os.mkdir(tried); session.exitstatus = 7`,
+    run: `${PYTHON} -m pytest; code=$?; echo $code >>"$SHARED/log"; exit $code`,
+  };
+  const run = await runUnasked(files, 'sh run');
+  expect(run, run.printed).toMatchObject({ code: 1, log: ['7'] });
+});
+
 test('Django keeps its parallel processes, and their cases count', needs('django'), async () => {
   const inChild = (name: string) => `import multiprocessing, unittest
 class ${name}(unittest.TestCase):

@@ -9,10 +9,11 @@ import {
   type Framework,
   type FrameworkRequest,
   isSplitRequested,
+  type Observer,
   type TestStep,
 } from './common/framework.ts';
 import { findFramework, findProgram, type ProgramInvocation, shellWords } from './common/invocation.ts';
-import { NotDivided, type Observer } from './common/not-divided.ts';
+import { NotDivided } from './common/not-divided.ts';
 import { readList, readResults } from './common/plugin-events.ts';
 import { readStepLines, withReasonFirst } from './common/step-files.ts';
 

@@ -94,7 +94,6 @@ export class EarlierTry {
     }
   }
 
-  /** Returns null if the record is missing, forbidden or damaged. */
   async #load(): Promise<z.infer<typeof StoredTry> | null> {
     try {
       const { digest } = await this.#client.names.find(this.#name);
@@ -102,6 +101,7 @@ export class EarlierTry {
       const text = zstdDecompressSync(bytes, { maxOutputLength: LIMITS.testReusedBytes }).toString();
       return StoredTry.parse(parseJsonOrNull(text));
     } catch {
+      // The record is missing, forbidden or damaged, so all tests run.
       return null;
     }
   }

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { shellCode } from '../../../../../src/base/shell-code.ts';
-import type { Detect, FinalPart, Framework, FrameworkRequest, TestStep } from '../common/framework.ts';
+import type { Detect, FinalPart, Framework, FrameworkRequest, Observer, TestStep } from '../common/framework.ts';
 import { findFramework, type FlagArities, lastFlagValue, shellWords, withoutFlags } from '../common/invocation.ts';
 import { JAVASCRIPT_FRAMEWORK, SET_PATH } from '../javascript/node-plugin.ts';
-import { NotDivided, type Observer } from '../common/not-divided.ts';
+import { NotDivided } from '../common/not-divided.ts';
 import { withReasonFirst } from '../common/step-files.ts';
 import { joinSteps } from './sub-steps.ts';
 import { textOfFiles } from './whole-command.ts';

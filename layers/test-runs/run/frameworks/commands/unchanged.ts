@@ -2,11 +2,13 @@ import type { CaseResult } from '../../../../../src/testing/test.ts';
 import type { Framework, FrameworkRequest, TestStepResult } from '../common/framework.ts';
 import { isFailed, readResults } from '../common/plugin-events.ts';
 import { readExitCode, readStepLines } from '../common/step-files.ts';
-import { resultOfCommand, runningWhole, testOfCommand } from './whole-command.ts';
+import { resultOfCommand, runningWhole, testOfCommand, withoutSummary } from './whole-command.ts';
 
 const PYTHON_FRAMEWORK = /^(?:pytest|unittest)$/;
 /** The exit code of pytest and unittest if they find no tests. */
 const PYTHON_NO_TESTS = 5;
+/** A shell adds this to the number of the signal that has killed a process. */
+const SIGNAL_BASE = 128;
 /** What jest, vitest, mocha and Playwright print if they find no tests. */
 const NO_TESTS = /No test(?:s| files) found/;
 
@@ -36,11 +38,21 @@ export function unchanged({ command, folder }: FrameworkRequest, found: Framewor
       const read = await whole.readResults(tests, result);
       const ended = read.results.get(id);
       if (ended === undefined) return read;
+      if (cases.length > 0 && !cases.some(isFailed) && isOwnFailure(result.exitCode))
+        return { results: new Map([[id, withoutSummary(ended)]]), ...(error !== undefined && { error }) };
       if (ended.cases.some(isFailed)) return { ...read, ...(error !== undefined && { error }) };
       // A command that passes without cases gets one for itself, which would count as a test here.
       return { results: new Map([[id, { ...ended, cases: ended.cases.filter((one) => one.name !== id) }]]) };
     },
   };
+}
+
+/**
+ * Returns whether a framework has ended with a failure, and was not killed. If no case has failed, that is the verdict
+ * of a check such as `--fail-on-flaky`. It then fails the run as an error, because a retry could hide it.
+ */
+function isOwnFailure(exitCode: number | null): boolean {
+  return exitCode !== null && exitCode > 0 && exitCode <= SIGNAL_BASE;
 }
 
 /** Returns the cases that the plugin has reported, and an error that no retry may hide. */

@@ -1,8 +1,7 @@
-import type { BatchResults, Test } from '../../../../../src/testing/test.ts';
+import type { BatchResults, CaseResult, Test } from '../../../../../src/testing/test.ts';
 import type { PythonLauncher } from '../../project/launched-environment.ts';
 import type { PulledFolder } from '../../settings/android-settings.ts';
 import type { TestPatterns } from '../../settings/settings.ts';
-import type { Observer } from './not-divided.ts';
 
 /**
  * A POSIX shell script that runs in the folder of the project, on any machine. It finds these folders:
@@ -187,6 +186,21 @@ export interface Framework {
    * so it must have no side effects. The caller fails the run if the exit code is not 0 although no test has failed.
    */
   readResults(tests: readonly Test[], result: TestStepResult): Promise<BatchResults>;
+}
+
+/** Reports the cases of a command that runs whole. It has no part in the verdict, which is the exit code. */
+export interface Observer {
+  /**
+   * Returns the step that runs the command, with nothing added but the observer, and ends with its exit code.
+   * @param command the command as the user gave it, with wrappers such as c8
+   * @param test the id of the one test that stands for the command
+   */
+  step(command: readonly string[], test: string): TestStep;
+  /**
+   * Reads the cases from the step, all of whose output is in the file `command.log`. Without this method, the cases are
+   * those in the `end` events of `test` in `events.jsonl`.
+   */
+  readCases?(result: TestStepResult): Promise<readonly CaseResult[]>;
 }
 
 /** Each batch starts a video of the screen, and one of these steps ends it. */

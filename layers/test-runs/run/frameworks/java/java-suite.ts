@@ -2,13 +2,14 @@ import { RE2JS } from 're2js';
 import type { BatchResults, CaseResult, Test } from '../../../../../src/testing/test.ts';
 import { hasFailure } from '../../../../../src/testing/verdicts.ts';
 import {
-  isSplitRequested,
   type Framework,
   type FrameworkRequest,
+  isSplitRequested,
+  type Observer,
   type TestStep,
   type TestStepResult,
 } from '../common/framework.ts';
-import { NotDivided, type Observer } from '../common/not-divided.ts';
+import { NotDivided } from '../common/not-divided.ts';
 import { listedLines, withLogFiles, readStepLines } from '../common/step-files.ts';
 import { ExecutionFilter } from './executions.ts';
 

@@ -6,9 +6,16 @@ import { parseJsonOrNull } from '../../../../../src/base/parse-json.ts';
 import { shellCode } from '../../../../../src/base/shell-code.ts';
 import { quote } from '../../../../../src/base/text.ts';
 import type { Test } from '../../../../../src/testing/test.ts';
-import type { FinalPart, Framework, FrameworkRequest, TestStep, TestStepResult } from '../common/framework.ts';
+import type {
+  FinalPart,
+  Framework,
+  FrameworkRequest,
+  Observer,
+  TestStep,
+  TestStepResult,
+} from '../common/framework.ts';
 import { findFramework } from '../common/invocation.ts';
-import { NotDivided, type Observer } from '../common/not-divided.ts';
+import { NotDivided } from '../common/not-divided.ts';
 import { readList, readResults } from '../common/plugin-events.ts';
 import { readStepLines, withReasonFirst } from '../common/step-files.ts';
 

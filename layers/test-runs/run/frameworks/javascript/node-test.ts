@@ -1,7 +1,7 @@
 import { UsageError } from '../../../../../node/client/usage-error.ts';
-import type { Framework, FrameworkRequest } from '../common/framework.ts';
+import type { Framework, FrameworkRequest, Observer } from '../common/framework.ts';
 import { findFramework, type FlagArities, lastFlagValue, shellWords, withoutFlags } from '../common/invocation.ts';
-import { NotDivided, type Observer } from '../common/not-divided.ts';
+import { NotDivided } from '../common/not-divided.ts';
 import { pluginSteps, SET_PATH, withPlugins } from './node-plugin.ts';
 
 const UNDIVIDED = /^--(test-(shard|rerun-failures)|experimental-.*config-file)\b/;

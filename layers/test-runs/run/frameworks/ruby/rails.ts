@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
-import type { Framework, FrameworkRequest } from '../common/framework.ts';
+import type { Framework, FrameworkRequest, Observer } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
-import { NotDivided, type Observer } from '../common/not-divided.ts';
+import { NotDivided } from '../common/not-divided.ts';
 import { readList, readResults } from '../common/plugin-events.ts';
 import { readStepLines } from '../common/step-files.ts';
 import { batchFile, findRubyProgram, STEP_MODULE } from './ruby.ts';

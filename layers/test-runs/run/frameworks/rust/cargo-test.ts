@@ -4,14 +4,15 @@ import { Rejection } from '../../../../../src/base/errors.ts';
 import { shellCode } from '../../../../../src/base/shell-code.ts';
 import type { BatchResults, CaseResult, Test } from '../../../../../src/testing/test.ts';
 import {
-  isSplitRequested,
   type Framework,
   type FrameworkRequest,
+  isSplitRequested,
+  type Observer,
   type TestStep,
   type TestStepResult,
 } from '../common/framework.ts';
 import { shellWords } from '../common/invocation.ts';
-import { NotDivided, type Observer } from '../common/not-divided.ts';
+import { NotDivided } from '../common/not-divided.ts';
 import { withLogFiles, readExitCode, readStepLines } from '../common/step-files.ts';
 import { joinResults, withDetails } from '../common/transcript.ts';
 import { cargoPrelude, updatesSnapshots } from './cargo.ts';
