@@ -26,22 +26,16 @@ const COUNTS_OTHER_FILES = /allow-?external|exclude-?node-?modules|!\S*node_modu
 
 const CHECKS: FlagArities = { '--100': 0, '--checkCoverage': 0 };
 const NO_CHECKS = '--100=false --check-coverage=false';
-const REPORTS: FlagArities = { ...CHECKS, '--reporter': 1, '-r': 1 };
+const REPORTS: FlagArities = { ...CHECKS, '--reporter': 1, '-r': 1, '--reportDir': 1, '--reportsDir': 1, '-o': 1 };
 const REPLACED: FlagArities = {
   ...REPORTS,
   '--cache': 0,
-  '--reportDir': 1,
-  '--reportsDir': 1,
-  '-o': 1,
   '--tempDir': 1,
   '--tempDirectory': 1,
   '-t': 1,
 };
-const IN_BATCH = [
-  `${NO_CHECKS} --cache=false --reporter=lcovonly`,
-  '--report-dir="$QUORATE_TEST_IN/tool-report" --temp-directory="$QUORATE_TEST_IN/tool-data"',
-].join(' ');
-const LCOV = '"$QUORATE_TEST_OUT/coverage-tool.lcov"';
+const AS_LCOV = `${NO_CHECKS} --reporter=lcovonly --report-dir="$QUORATE_TEST_IN/tool-report"`;
+const IN_BATCH = `${AS_LCOV} --cache=false --temp-directory="$QUORATE_TEST_IN/tool-data"`;
 const FUNCTIONS = shellCode(readFileSync(new URL('./coverage-tool.sh', import.meta.url), 'utf8'));
 
 /**
@@ -84,13 +78,18 @@ export async function detectCoverageTool(request: FrameworkRequest, detect: Dete
     const ofFramework = framework[task]?.(parts.map(({ [DATA]: _, ...rest }) => rest));
     return ofFramework ? joinSteps([own, ofFramework]) : own;
   };
-  // After an observed run, the tool has its data where the user wants them, and can print them as LCOV.
-  const printLcov = `${tool(['report', ...withoutFlags(flags, REPORTS)])} ${NO_CHECKS} --reporter=text-lcov`;
+  // After an observed run, the tool reports its data once more. It may empty the folder of that report. By default, c8
+  // has its data in the user's folder for reports, so the plugin has noted where they are.
+  const report =
+    name === 'c8'
+      ? `${tool(['report', ...withoutFlags(flags, REPLACED)])} --temp-directory="$(cat "$QUORATE_TEST_IN/v8-data" 2>/dev/null)"`
+      : tool(['report', ...withoutFlags(flags, REPORTS)]);
+  const returnLcov = `${FUNCTIONS}\n${report} ${AS_LCOV} >/dev/null 2>&1\nquorate_return_lcov`;
   const { observer } = framework;
   return {
     ...framework,
     ...(observer && {
-      observer: followedBy(observer, `${printLcov} >${LCOV} 2>/dev/null && [ -s ${LCOV} ] || rm -f ${LCOV}`),
+      observer: followedBy(observer, returnLcov),
     }),
     startupMs: framework.startupMs + STARTUP_MS,
     list: measured(framework.list),

@@ -55,6 +55,8 @@ select(tests);
 exports.whole = whole;
 /** Whether the command is one framework that runs whole in its place in a script, and is retried there. */
 exports.isInPlace = Boolean(orderFile);
+// coverage-tool.ts needs the folder of the data of c8.
+if (exports.isInPlace && process.env.NODE_V8_COVERAGE) writeFileSync(join(IN, 'v8-data'), process.env.NODE_V8_COVERAGE);
 /** The method of `Framework` that this step stands for, unless it lists or runs tests. */
 exports.task = task;
 exports.isListing = () => !whole && !task && !exports.tests;
