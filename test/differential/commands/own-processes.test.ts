@@ -130,6 +130,15 @@ def test_a():
   expect(log).toEqual([log[0], log[0], log[0]]);
 });
 
+test("pytest keeps a flag of its own that is named like Django's", needs('pytest'), async () => {
+  const files = {
+    'conftest.py': `def pytest_addoption(parser): parser.addoption('--shuffle', action='store_true')`,
+    'test/test_a.py': 'def test_a(): pass',
+  };
+  const run = await runBeforeDeploying(files, `${PYTHON} -m pytest --shuffle test`);
+  expect(run.log, run.printed).toEqual(['deployed']);
+});
+
 test('the files that a test of pytest records are its attachments', needs('pytest'), async () => {
   const source = `def test_a(record_property):\n    open('shot.txt', 'w').write('x')\n    record_property('shot', 'shot.txt')\n    assert 0`;
   const { report, printed } = await runBeforeDeploying({ 'test_a.py': source }, `${PYTHON} -m pytest`);

@@ -74,12 +74,12 @@ const OBSERVER: Observer = {
  * Returns an observer that also returns the coverage, and keeps the seeds in a retry, as batches do.
  * @param isMeasured whether the command is `coverage run`
  */
-function observerInPlace(seed: number, isMeasured: boolean): Observer {
+function observerInPlace(framework: string, seed: number, isMeasured: boolean): Observer {
   return {
     step(command, test) {
       // Django's flag has an optional value.
       const lacksSeed = (word: string, at: number): boolean =>
-        word === '--shuffle' && command.includes('test') && !/^\d+$/.test(command[at + 1] ?? '');
+        framework === 'django' && word === '--shuffle' && !/^\d+$/.test(command[at + 1] ?? '');
       const { script, files } = OBSERVER.step(
         command.map((word, at) => (lacksSeed(word, at) ? `${word}=${seed}` : word)),
         test,
@@ -180,7 +180,7 @@ function pythonFramework(
   return {
     name,
     sharesProcess: true,
-    observer: observerInPlace(common.seed, isMeasured),
+    observer: observerInPlace(name, common.seed, isMeasured),
     ...(common.updates && { updatesFiles: true }),
     installed: READS_CACHE.test(flags) ? [...environments, '.pytest_cache'] : environments,
     list: { script, files: { ...MODULES, 'request.json': requestFor('list') } },
