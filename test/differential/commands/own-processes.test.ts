@@ -65,6 +65,16 @@ test('no retry hides what Playwright fails as flaky', needs('playwright'), async
   expect(run, run.printed).toMatchObject({ code: 1, log: [] });
 });
 
+test('a failure of Playwright with --fail-on-flaky-tests is not retried', needs('playwright'), async () => {
+  const note = `require('node:fs').appendFileSync(process.env.SHARED + '/log', 'ran\\n')`;
+  const files = {
+    'a.test.js': `${IMPORT}\ntest('a', () => { ${note}; throw new Error(); });`,
+    run: 'playwright test --fail-on-flaky-tests; exit $?',
+  };
+  const run = await runUnasked(files, 'sh run');
+  expect(run, run.printed).toMatchObject({ code: 1, log: ['ran'] });
+});
+
 test('a hang is retried, and the cases before it count', needs('pytest'), async () => {
   const source = `import os, time
 tried = os.environ['SHARED'] + '/tried'

@@ -20,13 +20,15 @@ const NO_TESTS = /No test(?:s| files) found/;
 export function unchanged({ command, folder }: FrameworkRequest, found: Framework, id: string): Framework {
   const { name, observer, installed = [], updatesFiles } = found;
   const whole = runningWhole({ id, command, folder }, null, observer);
+  // Before version 1.61, Playwright does not tell its reporters about this flag.
+  const failsOnFlaky = command.includes('--fail-on-flaky-tests');
   return {
     ...whole,
     name,
     installed,
     ...(updatesFiles && { updatesFiles }),
     // The exit code says whether the framework accepts a run without tests.
-    configured: () => ({ allowsEmpty: true }),
+    configured: () => ({ allowsEmpty: true, ...(failsOnFlaky && { forbidsRetries: true }) }),
     lacksTests: (result) => lacksTests(name, id, result),
     async readResults(tests, result) {
       const { cases, error } = await readObserved(id, result);
