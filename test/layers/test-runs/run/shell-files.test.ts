@@ -451,7 +451,7 @@ const USES: Readonly<Record<string, readonly Use[]>> = {
       prints: ['README', '0a', 'README', 'README', '0a'],
     },
     {
-      name: "allows Go's results only without dependencies whose times tell nothing",
+      name: "does not reuse Go's results if dependencies have fixed modification times",
       files: { 'project/a.go': '', 'project/testdata/node_modules/a': '', 'cache/go-build/testexpire.txt': '' },
       script: `_cache=$PWD/cache QUORATE_TEST_REUSE=1; TZ=UTC0 touch -t 200001010000 project/testdata/node_modules/a
         quorate_allow_reuse; ls cache.reused cache/go-build/*

@@ -20,7 +20,7 @@ const NO_TESTS = /No test(?:s| files) found/;
 export function unchanged({ command, folder }: FrameworkRequest, found: Framework, id: string): Framework {
   const { name, observer, installed = [], updatesFiles } = found;
   const whole = runningWhole({ id, command, folder }, null, observer);
-  // Before version 1.61, Playwright does not tell its reporters about this flag.
+  // Before version 1.61, the configuration that Playwright passes to reporters omits `failOnFlakyTests`.
   const failsOnFlaky = command.includes('--fail-on-flaky-tests');
   return {
     ...whole,

@@ -301,7 +301,8 @@ export interface FrameworkRequest {
   readonly isFollowed?: boolean;
   /**
    * Whether all tests of the command run in one batch, in their place in a script. A framework without an
-   * `observer` then keeps its own order, limit of failures, coverage and reports, and no further step starts it to merge anything. A batch that
+   * `observer` then keeps its own order, limit of failures, coverage and reports, and no further step starts it to
+   * merge anything. A batch that
    * examines a failure may have fewer tests, and must then check no coverage.
    */
   readonly runsAll?: boolean;
